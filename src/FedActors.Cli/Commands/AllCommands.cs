@@ -22,7 +22,7 @@ internal sealed class AllCommands
     private static readonly Dictionary<string, string> RemovedCommands = new(StringComparer.Ordinal)
     {
         ["bench"] = "In a checkout, run: dotnet run -c Release --project tests/FedActors.Benchmarks -- NAME [options]",
-        ["stats"] = "Write analysis = describe in the job. Run it with 'fedactors simulate' or 'fedactors job run'.",
+        ["stats"] = "Set analysis = describe in the job, then run it with 'fedactors simulate' or 'fedactors job run'.",
     };
 
     private readonly CommandShell _shell;
@@ -32,7 +32,7 @@ internal sealed class AllCommands
     {
         var json = CommandShell.CreateJsonOption();
         var root = new RootCommand(
-            "Answers medical questions across hospitals. Each keeps its records, and sends only masked sums.")
+            "Answers medical questions across hospitals, which keep their records and send only masked sums.")
         {
             json,
             SimulateCommand.Create(terminal, simulate, json),

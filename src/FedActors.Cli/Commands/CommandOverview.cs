@@ -9,7 +9,7 @@ internal static class CommandOverview
     [
         new("Researcher",
             new("demo", "try a federation in the browser"),
-            new("data", "look at a table, and draft a job"),
+            new("data", "inspect a table and draft a job"),
             new("simulate", "run a job on simulated hospitals"),
             new("rehearse", "run a job on nodes on this machine"),
             new("datasets", "show the hospitals' datasets"),
@@ -21,22 +21,22 @@ internal static class CommandOverview
             new("adapt", "fit a model to one hospital"),
             new("notebook", "serve the packages for Python and R")),
         new("Data officer",
-            new("console", "decide about studies in the browser"),
+            new("console", "review studies in the browser"),
             new("study", "approve or decline a study"),
             new("policy", "check a job against the policy"),
-            new("releases", "show what has left the hospital"),
+            new("releases", "show the hospital's disclosure log"),
             new("incidents", "see why private jobs have stopped"),
             new("findings", "see findings in the hospital's data")),
         new("Operator of a hospital's node or a hub",
-            new("join", "make a key, and ask for admission"),
-            new("key", "give a person's key a passphrase"),
+            new("join", "create a key and request admission"),
+            new("key", "protect a key with a passphrase"),
             new("config", "check a configuration file"),
             new("doctor", "check whether a node is ready"),
-            new("backup", "save a node in one encrypted file"),
-            new("restore", "put a backup in place")),
-        new("Hub operator and federation's office",
+            new("backup", "back up a node to an encrypted file"),
+            new("restore", "restore a node from a backup")),
+        new("Hub operator and federation office",
             new("office", "invite, admit and revoke members"),
-            new("members", "list members, and carry requests"),
+            new("members", "list members and fetch join requests"),
             new("hospitals", "show, suspend and resume hospitals"),
             new("cluster", "show the hub's own nodes"),
             new("rounds", "show a job's aggregations"),
@@ -54,7 +54,7 @@ internal static class CommandOverview
         }
         lines.Add("");
         lines.Add("'fedactors COMMAND --help' shows options and an example. --json writes one JSON document.");
-        lines.Add("'fedactors --version' shows the version. To begin: fedactors demo");
+        lines.Add("'fedactors --version' shows the version. To get started: fedactors demo");
         return lines;
     }
 

@@ -22,8 +22,8 @@ internal static class ResultTablePrinter
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
-                $"All figures contain noise, for epsilon {ResultText.PrivacyBound(epsilon)}. Any confidence "
-                    + "intervals account for it.");
+                $"All figures contain noise for epsilon {ResultText.PrivacyBound(epsilon)}. Any confidence intervals "
+                    + "account for it.");
     }
 
     /// <summary>Prints nothing for a result without differential privacy.</summary>

@@ -35,6 +35,6 @@ public static class CommandOptions
         Optional<string?>("--data", "DIR", "The folder of the job's data files. Default: the job file's folder.");
 
     public static Option<string[]> SetKey() => Optional<string[]>("--set", "path=value",
-        "Sets a key of the job file, for example job.training.l2=0.5. The option may be repeated. The last value of a "
-            + "key wins.");
+        "Sets a key of the job file, for example job.training.l2=0.5. May be repeated, in which case the last value of "
+            + "a key wins.");
 }

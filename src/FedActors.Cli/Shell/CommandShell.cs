@@ -66,7 +66,7 @@ public sealed class CommandShell
             if (parsed.CommandResult.Children.OfType<OptionResult>().FirstOrDefault(option => option.Tokens.Any(token =>
                 token.Value == "--json" || token.Value == "" && IsPath(option.Option))) is { } bare)
                 throw new FaultException(new Fault(InputFaults.Usage, $"'{bare.Option.Name}' has no value.",
-                    "command line", "Give a value. In a script, check whether a variable is empty."));
+                    "command line", "Provide a value. In a script, check whether a variable is empty."));
             return await parsed.InvokeAsync(
                 new InvocationConfiguration
                 {
@@ -108,7 +108,7 @@ public sealed class CommandShell
             ? $"An unexpected error occurred: {failure.Message}"
             : $"An unexpected error occurred ({failure.GetType().Name}).",
         "",
-        "Set FEDACTORS_TRACE=1 and run the command again to see the whole error. Then please report it.");
+        "Set FEDACTORS_TRACE=1 and run the command again to see the full error, then please report it.");
 
     private int ReportFailure(FaultException refused, bool json)
     {

@@ -61,11 +61,10 @@ public sealed class HubEndpoint : IDisposable
 
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null
-        ? "Run this on the hub's machine, or name your identity folder with --identity. Name the loopback port with "
-            + $"--node 127.0.0.1:PORT, or in the environment variable {NodeVariable}. "
-            + "The hub's log shows the port."
-        : "Check that the hub runs, and that your network or the proxy in HTTPS_PROXY allows this address. If the hub "
-            + "ends each connection, ask the federation's office whether your key is revoked.";
+        ? "Run this on the hub's machine, or specify your identity folder with --identity. Specify the loopback port "
+            + $"with --node 127.0.0.1:PORT or in the environment variable {NodeVariable}. The hub's log shows the port."
+        : "Check that the hub is running and that your network or the proxy in HTTPS_PROXY allows this address. If the "
+            + "hub closes every connection, ask the federation's office whether your key was revoked.";
 
     /// <summary>The hub's loopback port, which has the operator's rights.</summary>
     /// <param name="node">HOST:PORT.</param>
@@ -135,8 +134,8 @@ public sealed class HubEndpoint : IDisposable
     /// <summary>The person, for a command that must sign something.</summary>
     /// <exception cref="FaultException">FA-7206: the command has no identity.</exception>
     public MemberIdentity RequirePerson() => Person ?? throw new FaultException(new Fault(
-        InfrastructureFaults.RoleRefused, "This command needs the key of a person.", "command line",
-        $"Name your identity folder with --identity, or in the environment variable {IdentityVariable}."));
+        InfrastructureFaults.RoleRefused, "This command requires a person's key.", "command line",
+        $"Specify your identity folder with --identity or in the environment variable {IdentityVariable}."));
 
     /// <summary>A client without a time limit. The caller disposes it, and a person's connection stays open.
     /// </summary>

@@ -193,8 +193,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         var isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
         if (!isJson && response.StatusCode >= HttpStatusCode.InternalServerError)
             throw new FaultException(new Fault(InfrastructureFaults.EndpointFailed,
-                $"The program at this address failed with the HTTP status {(int)response.StatusCode}, and gave no "
-                    + "reason.", $"{call.Address}", "Read the hub's log. Check that --node names the hub."));
+                $"The program at this address failed with HTTP status {(int)response.StatusCode} and gave no "
+                    + "reason.", $"{call.Address}", "Read the hub's log, and check that --node points to the hub."));
         throw ReadFailure(
             hub, await AwaitResponseAsync(response.Content.ReadAsStringAsync(call.Token), RequestKind.Query));
     }
@@ -246,7 +246,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         if (TryRead(() => UnverifiedReply.Parse<OperatorReply>(json)) is { } reply)
             return reply;
         throw hub.Person is null ? CreateNotAHubFault(hub) : UnverifiedReply.CreateVerificationFault(
-            "The hub has sent a reply that cannot be read. It may run another version of FedActors.");
+            "The hub sent a reply that cannot be read. It may be running a different version of FedActors.");
     }
 
     private static FaultException ReadFailure(HubEndpoint hub, string json)
@@ -295,9 +295,9 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         (failure as HttpRequestException)?.HttpRequestError switch
         {
             HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
-            HttpRequestError.NameResolutionError => "this machine finds no address for it, or for its proxy",
+            HttpRequestError.NameResolutionError => "this machine cannot resolve its address or its proxy's",
             HttpRequestError.ConnectionError => "nobody accepts a connection at this address",
-            HttpRequestError.SecureConnectionError => "the TLS handshake has failed, or its certificate is not valid",
+            HttpRequestError.SecureConnectionError => "the TLS handshake failed, or its certificate is not valid",
             HttpRequestError.InvalidResponse => NotAnEndpoint,
             _ => ClosedEarly,
         };

@@ -113,7 +113,7 @@ public static class OperatorClient
         var study = await FetchStudyAsync(hub, export.Job.Terms.Study, cancellationToken);
         if (study.FindVersion(export.Study.Hash) is null)
             throw UnverifiedReply.CreateVerificationFault(
-                $"The hub has sent a result that belongs to no version of '{study.Plan.Name}'.");
+                $"The hub sent a result that belongs to no version of '{study.Plan.Name}'.");
         return result;
     }
 
@@ -142,7 +142,7 @@ public static class OperatorClient
         }
         if (Digest.Of(bytes) != file.Sha256)
             throw UnverifiedReply.CreateVerificationFault(
-                $"The hub has sent other bytes than those of the job's file '{file.Name}'.");
+                $"The hub sent data that do not match the job's file '{file.Name}'.");
         return ByteString.Wrap(bytes);
     }
 
@@ -179,7 +179,7 @@ public static class OperatorClient
                 when (e.ExitCode is ExitCode.CannotConnect or ExitCode.NotReady && attempt < MaxUploadAttempts)
             {
                 if (attempt == 1)
-                    hub.Progress.WriteLine($"{e.Faults[0].What} Trying the upload again.");
+                    hub.Progress.WriteLine($"{e.Faults[0].What} Retrying the upload.");
                 await Task.Delay(UploadPause, hub.Clock, cancellationToken);
             }
         }

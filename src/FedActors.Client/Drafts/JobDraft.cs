@@ -73,13 +73,13 @@ public sealed class JobDraft
             progress.WriteLine(
                 $"These columns are not inputs. To use one, remove the # before its entry in {dictionary}.");
         if (query.UsesSyntheticHospitals)
-            progress.WriteLine("No column names the hospitals, so the job makes up three.");
+            progress.WriteLine("No column identifies the hospitals, so the job simulates three.");
         // The files of a query are named from the current folder.
         var data = source.Folders[0] == folder ? "" : " --data .";
         if (query.Table.Files is not null)
             data = " --data FOLDER_OF_THE_IMAGES";
         progress.WriteLine(
-            $"{path} and {dictionary} are written. Check both, then run: fedactors simulate {path}{data}");
+            $"Wrote {path} and {dictionary}. Check both, then run: fedactors simulate {path}{data}");
     }
 
     public string WriteDictionary() =>

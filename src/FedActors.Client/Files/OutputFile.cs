@@ -9,8 +9,8 @@ public static class OutputFile
     public static void RequireNew(string path)
     {
         if (File.Exists(path))
-            throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The file exists already.", path,
-                "Give another name, or delete the file."));
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The file already exists.", path,
+                "Choose a different name, or delete the file."));
     }
 
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
@@ -23,7 +23,8 @@ public static class OutputFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give a file in another folder."));
+                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path,
+                "Specify a file in a different folder."));
         }
     }
 
@@ -39,7 +40,7 @@ public static class OutputFile
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"A file cannot be written: {e.Message.TrimEnd('.')}.", where,
-                "Choose a place that this user may write, and run the command again."));
+                "Choose a location that this user can write to, and run the command again."));
         }
     }
 

@@ -91,7 +91,7 @@ internal sealed class AnalysisSettingsReader
     {
         if (section.Keys.Contains(ModelFolder.Key) && section.Has(ModelFolder.Key))
             section.Report(InputFaults.NotAllowedTogether, "Only a validation reads a finished model.",
-                ModelFolder.Key, "Set analysis = validate. To train a model further, write start-from.");
+                ModelFolder.Key, "Set analysis = validate. To train a model further, use start-from.");
         if (model.RunsNetwork())
             return ReadNetwork(model, section);
         if (!model.RunsScript())
@@ -103,7 +103,7 @@ internal sealed class AnalysisSettingsReader
     private IStartSection ReadNetwork(IStartSection model, HoconReader section)
     {
         if (section.Text("numbers", "float32") != "float32")
-            section.Report(InputFaults.NotAllowedTogether, "A network always has float32.", "numbers", "Remove it.");
+            section.Report(InputFaults.NotAllowedTogether, "A network always uses float32.", "numbers", "Remove it.");
         if (ReadNetworkFile(section) is not { } file)
             return model;
         if (file.IsFrozen)
@@ -153,7 +153,7 @@ internal sealed class AnalysisSettingsReader
     // Null if the section has received a fault.
     private static NetworkFile? ReadNetworkFile(HoconReader section)
     {
-        const string Fix = "Name the file that fedactors.write_network has written. See docs/research/pytorch.md.";
+        const string Fix = "Specify the file that fedactors.write_network wrote. See docs/research/pytorch.md.";
         var path = Path.Combine(section.Folder, section.Text(FileKey));
         if (section.IsFaulty(FileKey))
             return null;

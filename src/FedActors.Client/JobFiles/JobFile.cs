@@ -93,7 +93,7 @@ public sealed class JobFile
             yield break;
         var settings = HoconWriter.Flatten(HoconReader.Of(_text.Given, "job", Path, []).ToTree());
         foreach (var key in settings.Select(setting => setting.Key).Where(IsReplaced))
-            yield return $"The file's job.{key} is ignored, because an override has made it irrelevant.";
+            yield return $"The file's job.{key} is ignored because an override makes it irrelevant.";
 
         // A whole section can be replaced too.
         bool IsReplaced(string key) =>

@@ -83,7 +83,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         ReportOffset(job, "offset", value => value);
         ReportOffset(job, "exposure", value => $"log({value})");
         foreach (var key in job.UnreadKeys.Intersect(["epsilon", "delta"]).Where(job.Has))
-            job.Report(InputFaults.UnknownKey, $"'{key}' belongs in the section privacy.", key, $"Set privacy.{key}.");
+            job.Report(InputFaults.UnknownKey, $"'{key}' belongs in the privacy section.", key, $"Set privacy.{key}.");
         foreach (var section in _settingReader.Sections)
             ReportUnknownKeys(section, analysis);
         HoconReader.ReportStrayKeys(config, "job", text.Path, faults);
@@ -152,7 +152,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var name = job.Text(key);
         var population = populations.FirstOrDefault(expression => expression.HasName(name));
         var fix = study is null
-            ? "Define it in the job's section populations, or give the job its study with --study."
+            ? "Define it in the job's populations section, or specify the job's study with --study."
             : "The populations are: "
                 + $"{string.Join(", ", populations.Select(expression => expression.Name).DefaultIfEmpty("none"))}.";
         if (population is null && !job.IsFaulty(key))
@@ -244,7 +244,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             return;
         var offset = formatOffset(job.Text(key));
         job.Report(InputFaults.UnknownKey, $"'{key}' is not a key, because an offset is a term of the formula.", key,
-            $"Remove it. Write: {formula} + offset({offset})");
+            $"Remove it and write: {formula} + offset({offset})");
     }
 
     private void ReportUnknownKeys(HoconReader section, AnalysisKind analysis)

@@ -25,9 +25,9 @@ public sealed record JobSource(string Text, string Path)
     {
         if (!File.Exists(path))
             throw new FaultException(new Fault(ClientFaults.JobFileMissing, $"There is no file '{path}'.",
-                path, "Give the path of a job file, for example samples/breast-tumour/job.conf."));
+                path, "Specify the path of a job file, for example samples/breast-tumour/job.conf."));
         return new JobSource(
-            HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, "Check that this user may read the file."),
+            HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, "Check that this user can read the file."),
             path);
     }
 

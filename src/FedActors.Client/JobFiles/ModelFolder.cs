@@ -54,8 +54,8 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 $"'{folder}' holds no result that can be read.", Locate(model),
-                "Name the folder that 'simulate' or 'job run' wrote. A relative path begins at the job file. In a "
-                + "study's plan, you can also name another job of the plan."));
+                "Specify the folder that 'simulate' or 'job run' wrote. A relative path starts from the job file's "
+                + "folder. In a study's plan, you can also specify another job of the plan."));
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
             if (lineage.Contains(origin))
                 throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                     $"Job '{origin.FindName()}' waits for a job that needs its own model.",
-                    $"{origin.Path}: job.{origin.ChooseOriginKey()}", "Remove this key, or name another job."));
+                    $"{origin.Path}: job.{origin.ChooseOriginKey()}", "Remove this key, or specify another job."));
             lineage.Push(origin);
         }
         return lineage;
@@ -90,10 +90,11 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
         var file = source.OpenPlanned(soFar, catalog);
         if (file.Finished is { IsSimulated: true })
             OnSimulatedModel?.Invoke(new Fault(JobFaults.NoModelToStartFrom,
-                $"Job '{source.FindName()}' would test the fixed model of a simulation, and no model of this study.",
+                $"Job '{source.FindName()}' would evaluate the fixed model of a simulation instead of a model from "
+                    + "this study.",
                 $"{source.Path}: job.{JobSource.ModelKey}",
-                "Plan the job that fits the model, and name it in model.from. In Python or R, add the tested result to "
-                    + "the plan's jobs. To test the fixed model on purpose, propose a study file."));
+                "Plan the job that fits the model, and specify it in model.from. In Python or R, add the evaluated "
+                    + "result to the plan's jobs. To evaluate the fixed model on purpose, propose a study file."));
         return JobSubmission.Prepare(file, soFar).Compiled;
     }
 

@@ -56,14 +56,14 @@ public sealed class ScriptSection(HoconReader section)
         catch (FormatException e)
         {
             section.Report(InputFaults.ValueOutOfRange, UntrustedText.Sanitize(e.Message), key,
-                "Copy the files below the job file's folder, or name another in model.folder. Use only ASCII letters, "
-                + "digits, '.', '-' and '_' in their names.");
+                "Copy the files below the job file's folder, or specify another folder in model.folder. Use only ASCII "
+                + "letters, digits, '.', '-' and '_' in their names.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             section.Report(
                 InputFaults.DataFileMissing, $"'{UntrustedText.Sanitize(name)}' cannot be read in {Folder}.", key,
-                "Check the name. It starts at the folder of the job file, or at model.folder.");
+                "Check the name. It is relative to the job file's folder, or to model.folder.");
         }
     }
 
@@ -71,7 +71,7 @@ public sealed class ScriptSection(HoconReader section)
     {
         // The folder of a job often has patients in it too.
         if (path.Length == 0)
-            throw new FormatException("The script's whole folder cannot travel. List its files and subfolders.");
+            throw new FormatException("The script's whole folder cannot be sent. List its files and subfolders.");
         RequireNoLink(path);
         var full = Path.Combine(Folder, path);
         if (!Directory.Exists(full))

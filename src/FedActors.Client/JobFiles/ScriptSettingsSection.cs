@@ -18,7 +18,7 @@ internal static class ScriptSettingsSection
         if (reader.Keys.Count > ScriptSetting.MaxSettings)
         {
             reader.Report(InputFaults.ValueOutOfRange, $"There are {reader.Keys.Count} settings.", "",
-                $"Give at most {ScriptSetting.MaxSettings}.");
+                $"Use at most {ScriptSetting.MaxSettings}.");
             return [];
         }
         return [.. reader.Keys.Select(key => $"{ReadSetting(reader, key)}")];
@@ -31,7 +31,7 @@ internal static class ScriptSettingsSection
             reader.Report(InputFaults.ValueOutOfRange, "The key is not a short name.", key, $"A key {NameRule}");
         else if (!setting.HasValidValue && !reader.IsFaulty(key))
             reader.Report(InputFaults.WrongType, "The value is not a number, a boolean or a short name.", key,
-                $"Write for example 0.005, 16, true or adam. A name {NameRule}");
+                $"Write, for example, 0.005, 16, true or adam. A name {NameRule}");
         return setting;
     }
 }

@@ -153,7 +153,7 @@ internal sealed class SettingReader
         if (section.Has(key))
             return !(field.Setting!.IsAutomatic && section.Text(key) == SettingAttribute.Auto);
         if (section.Keys.Contains(key) && !field.Setting!.MayBeSection && !section.IsFaulty(key))
-            section.Report(InputFaults.WrongType, $"The key '{key}' is empty.", key, "Give it a value, or remove it.");
+            section.Report(InputFaults.WrongType, $"The key '{key}' is empty.", key, "Provide a value, or remove it.");
         return false;
     }
 

@@ -46,8 +46,9 @@ public static class StudyFile
         HoconReader.ReportStrayKeys(config, Key, path, faults);
         var study = HoconReader.Of(config, Key, path, faults);
         var plan = new StudyPlan(
-            study.NonEmptyText("name", "The name is empty.", "Name the study."),
-            study.NonEmptyText("purpose", "The purpose is empty.", "Tell the data officers what the study asks."),
+            study.NonEmptyText("name", "The name is empty.", "Give the study a name."),
+            study.NonEmptyText("purpose", "The purpose is empty.",
+                "Tell the data officers what question the study addresses."),
             study.Text("ethics", ""), ReadDate(study, "ends"),
             [.. ReadList(study, "people").Order(StringComparer.Ordinal)],
             ReadHospitals(study),
@@ -76,7 +77,7 @@ public static class StudyFile
         if (plan.Explore.Analyses.FirstOrDefault(name => catalog.Find(name) is null) is { } unknown)
             throw new FaultException(new Fault(JobFaults.UnknownAnalysis, $"There is no analysis '{unknown}'.",
                 "study.explore.analyses",
-                $"Write some of: {string.Join(", ", catalog.Kinds.Select(kind => kind.Name))}."));
+                $"Choose from: {string.Join(", ", catalog.Kinds.Select(kind => kind.Name))}."));
         var unsigned = new SignedStudy(Federation: default, plan, plan.People[0], Signature: default);
         new RequestCostCheck(catalog, ThreadClock.Limit).Read(unsigned);
         var planned = new StudyReader(catalog.Create).ReadPlanned(unsigned).Known;
@@ -118,7 +119,7 @@ public static class StudyFile
 
     private static Config Parse(string path)
     {
-        const string Fix = "Give the path of a study file. hocon/study.conf shows every key.";
+        const string Fix = "Specify the path of a study file. hocon/study.conf shows every key.";
         return HoconFile.Parse(HoconStructure.ReadFile(path, ClientFaults.JobFileMissing, Fix), path);
     }
 
@@ -143,7 +144,8 @@ public static class StudyFile
             text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date);
         if (!isDate && !study.IsFaulty(key))
             study.Report(
-                InputFaults.WrongType, $"'{text}' is not a date.", key, "Write the last day, as in 2027-12-31.");
+                InputFaults.WrongType, $"'{text}' is not a date.", key,
+                    "Specify the study's last day, for example 2027-12-31.");
         return date;
     }
 

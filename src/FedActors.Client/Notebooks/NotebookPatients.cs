@@ -129,6 +129,6 @@ public static class NotebookPatients
         if (Directory.Exists(folder))
             return read(folder);
         throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
-            "The result's folder is gone.", folder, "Repeat the call that gave the result."));
+            "The result's folder no longer exists.", folder, "Repeat the call that produced the result."));
     }
 }

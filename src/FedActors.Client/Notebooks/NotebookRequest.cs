@@ -73,7 +73,7 @@ public sealed record NotebookRequest
         }
         catch (JsonException e)
         {
-            throw CreateUsageFault($"The request has a wrong value at {e.Path}.");
+            throw CreateUsageFault($"The request has an invalid value at {e.Path}.");
         }
     }
 
@@ -154,6 +154,6 @@ public sealed record NotebookRequest
             return job;
         throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
             "The argument epsilon conflicts with the argument privacy.", $"{HoconReader.Notebook}: job.privacy.{Key}",
-            "Give the epsilon only once, and use privacy for the section's other keys, such as delta."));
+            "Pass epsilon only once, and use privacy for the section's other keys, such as delta."));
     }
 }

@@ -37,7 +37,7 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
     {
         if (Job is null)
             throw NotebookRequest.CreateUsageFault(
-                "This result comes from a report. Give the keys or the file of its job.");
+                "This result comes from a report. Pass its job's keys or job file instead.");
         var job = NotebookRequest.ReadJob(Job);
         return job with { Aliases = [.. job.Aliases, Name, Folder] };
     }

@@ -30,7 +30,7 @@ namespace FedActors.Client.Notebooks;
 /// <param name="hospitals">Those of the job, because its filter or its subgroups may name them.</param>
 internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel model, IEnumerable<string> hospitals)
 {
-    private const string LoadYourself = "Or load model.safetensors in your script.";
+    private const string LoadYourself = "Alternatively, load model.safetensors in your script.";
 
     private TargetPlan Target => model.Design.Target;
 
@@ -81,7 +81,7 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
             return job with { Settings = job.Settings with { Dictionary = entries } };
         }
         if (job.Dictionary.IsEmpty)
-            throw Refuse("Nothing says which columns the script gets.",
+            throw Refuse("The script's input columns are unknown.",
                 $"Save the dataset's dictionary as {DictionaryFile.DefaultName} in this folder.");
         return job;
     }
@@ -127,10 +127,10 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     {
         if (test.Truth.Rows != test.TableRows.Length)
             throw Refuse("The script sent no predictions.",
-                "In round 0, let it send a prediction and an outcome for each held-out row.");
+                "In round 0, the script must send a prediction and an outcome for each held-out row.");
         if (test.Match != OutcomeMatch.SameRows)
-            throw Refuse("The script's outcomes are not those of its rows, so nobody knows whose a prediction is.",
-                "In round 0, let it keep the order of patients.csv.");
+            throw Refuse("The script's outcomes do not match its rows, so predictions cannot be assigned to patients.",
+                "In round 0, the script must keep the order of patients.csv.");
         double[] answers = [.. Enumerable.Repeat(double.NaN, rows * test.Outputs)];
         foreach (var (row, own) in test.TableRows.ToArray().Zip(test.Values.ToArray().Chunk(test.Outputs)))
             own.CopyTo(answers, row * test.Outputs);

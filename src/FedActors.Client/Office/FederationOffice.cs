@@ -42,7 +42,7 @@ public sealed class FederationOffice(CertificateAuthority authority)
         const int Longest = 200;
         if (identity is { FullName.Length: > Longest } or { Institution.Length: > Longest }
             || identity is { FullName.Length: > 0 } && names.Count > 1)
-            throw new FaultException(new Fault(InputFaults.Usage, "The full name or the institution does not fit.",
+            throw new FaultException(new Fault(InputFaults.Usage, "The full name or the institution is not valid.",
                 "command line", $"Invite one person for each full name, and write at most {Longest} characters."));
         var files = new List<string>();
         var lifetime = TimeSpan.FromDays(days);

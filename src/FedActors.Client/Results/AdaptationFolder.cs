@@ -26,7 +26,7 @@ public sealed class AdaptationFolder
         if (File.Exists(Locate("result.json")) || holdsModel && !File.Exists(Locate(SummaryFile)))
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                 "The folder holds the result of a job. The adapted model must not replace it.", path,
-                "Give another folder with --out."));
+                "Specify a different folder with --out."));
     }
 
     /// <summary>The folder of the hospital's own model.</summary>

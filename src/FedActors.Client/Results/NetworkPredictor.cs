@@ -47,7 +47,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
         if (lost > 0 && lost == table.Rows)
             throw new FaultException(new Fault(InputFaults.DataFileMissing,
                 string.Join(' ', Notes.Prepend("No row has a prediction.")), folders[0],
-                "Name the folder of the images with a second --data, or in Python with files=."));
+                "Specify the image folder with a second --data, or in Python with files=."));
         if (lost > 0)
             Notes.Add(Invariant($"Rows without a prediction: {lost:#,0} of {table.Rows:#,0}."));
         return numbers;

@@ -48,8 +48,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         new ResultFolder(folder).MarkOutdated(outdatedWarning);
         if (ListUnreachableHospitals(decrypted.Evidence, study) is [_, ..] unreachable)
             progress.Note(
-                $"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unreachable)} cannot be asked now, and "
-                + "may have replaced the data of this result.");
+                $"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unreachable)} cannot be reached now and may "
+                + "have replaced the data behind this result.");
         return outdatedWarning is null ? result : result.Warn(StudyFaults.ResultOutdated, outdatedWarning);
     }
 
@@ -60,8 +60,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         if (study.ListRenewals(job) is not [_, ..] renewals)
             return null;
         return $"This result of {job} is outdated: {string.Join(", ", renewals)} replaced its data. Do not mix it with "
-            + "newer results. 'job run' repeats a planned job without differential privacy by itself. Give any other "
-            + "job a new name.";
+            + "newer results. 'job run' repeats a planned job without differential privacy automatically. Give any "
+            + "other job a new name.";
     }
 
     // Returns the result's hospitals that cannot confirm their current snapshot. Empty for a retracted study, whose
@@ -89,7 +89,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
 
         foreach (var answer in unsignedAnswers)
             progress.Note(UntrustedText.Sanitize($"{answer.Hospital} has not signed the result. {answer.Detail}"));
-        progress.Detail($"note: Anybody can check the result of {Evidence.Claim.Job.Terms.FullName} offline: "
-            + $"fedactors result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
+        progress.Detail($"note: Anyone can verify the result of {Evidence.Claim.Job.Terms.FullName} offline: fedactors "
+            + $"result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
     }
 }

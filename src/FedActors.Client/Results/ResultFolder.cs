@@ -46,9 +46,9 @@ public sealed class ResultFolder(string path)
         if (File.Exists(folder.GetPath("model.json")) || !File.Exists(folder.GetPath("result.json")))
             return TrainedModel.Read(path);
         throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
-            "This result predicts nothing for new patients.", path,
-            "A training predicts. So does a gaussian, binomial, multinomial, count or Cox regression that has "
-                + "converged and shows all its coefficients. It has no random intercept, and only a Cox model may "
+            "This result cannot make predictions for new patients.", path,
+            "Use a training result, or a gaussian, binomial, multinomial, count or Cox regression that converged and "
+                + "shows all its coefficients. The regression must have no random intercept, and only a Cox model may "
                 + "have strata(hospital)."));
     }
 
@@ -150,7 +150,7 @@ public sealed class ResultFolder(string path)
         }
         throw new FaultException(new Fault(DescribeFaults.ResultUnreadable,
             "The folder has no result, or one of its files is damaged or cannot be read.", path,
-            "Specify a folder that contains result.json, and check that you may read it."));
+            "Specify a folder that contains result.json, and check that you can read it."));
     }
 
     /// <summary>Writes what <see cref="ReadFiles"/> has read. It replaces an earlier result, but no other file.
@@ -227,7 +227,7 @@ public sealed class ResultFolder(string path)
     {
         if (File.Exists(GetPath("summary.json")))
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                "The folder holds the results of a simulation.", path, "Give another folder with --out."));
+                "The folder holds the results of a simulation.", path, "Specify a different folder with --out."));
     }
 
     private static string DescribeOrigin(ResultEvidence evidence)
@@ -236,7 +236,7 @@ public sealed class ResultFolder(string path)
         var job = evidence.Claim.Job.Compiled.FirstRun;
         var status = plan.Jobs.Any(planned => planned.FirstRun.Hash == job.Hash)
             ? $"Version {plan.Version} of the study plans this job."
-            : $"This result is exploring: version {plan.Version} of the study does not plan its job.";
+            : $"This result is exploratory: version {plan.Version} of the study does not plan its job.";
         return $"{evidence.DescribeData()} {status}";
     }
 
@@ -327,7 +327,7 @@ public sealed class ResultFolder(string path)
             TryDelete(temporary);
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"A result could not be written: {failure.Message}", GetPath(name),
-                "Free space, or choose another folder with --out. Then run the same command again. A simulation "
+                "Free up disk space or choose another folder with --out, then run the same command again. A simulation "
                     + "continues after its last committed round."));
         }
     }

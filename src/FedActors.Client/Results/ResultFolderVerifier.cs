@@ -33,7 +33,7 @@ internal sealed class ResultFolderVerifier(string path)
     {
         if (!Directory.Exists(path))
             throw new FaultException(new Fault(InputFaults.Usage, "There is no such folder.", path,
-                "Give the folder that 'job export' or 'job run' wrote."));
+                "Specify the folder that 'job export' or 'job run' wrote."));
         if (!File.Exists(Locate(SignatureFile.Name)))
             throw new FaultException(new Fault(StudyFaults.ResultNotSigned,
                 $"The folder has no {SignatureFile.Name}.", path,

@@ -44,7 +44,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         var files = folder.Compare(signatures);
         if (evidence.Claim.Job.Terms.Name is var name && name != files.Result.Job)
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
-                $"The researcher signed the job '{name}', but the result is of another job.", where,
+                $"The researcher signed the job '{name}', but the result belongs to a different job.", where,
                 "Do not use the result."));
         return new VerifiedResult(signatures, members.List, files);
     }
@@ -59,8 +59,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
                 UntrustedText.Sanitize(
                     $"These hospitals of the result have not signed it: {string.Join(", ", missing)}."),
                 path,
-                "Ask them whether they were away, or computed another result. To rely on the other hospitals alone, "
-                    + $"add {AcceptMissingSigners}."));
+                "Ask them whether they were offline or computed a different result. To rely on the other hospitals "
+                    + $"alone, add {AcceptMissingSigners}."));
     }
 
     public object ToDocument() => new
@@ -95,7 +95,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         yield return $"Study       {Study.Plan.Name}, version {Study.Plan.Version}, proposed by {Study.Author}";
         yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
         yield return $"Purpose     {Study.Plan.Purpose}";
-        yield return $"Job         {Files.Result.Job}, asked by {Evidence.Claim.Job.Author}";
+        yield return $"Job         {Files.Result.Job}, requested by {Evidence.Claim.Job.Author}";
         yield return $"Analysis    {Files.Result.Analysis}, revision {Files.Result.Revision}";
         foreach (var group in Signed.GroupBy(answer => answer.Verdict).OrderBy(group => group.Key))
             yield return $"Signed      {string.Join(", ", Name(group))}: {ResultAnswer.Describe(group.Key)}";
@@ -121,14 +121,15 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         foreach (var warning in Files.Result.Warnings.Where(warning => warning.Code == JobFaults.JobNotDone.Code()))
             yield return warning.Text;
         yield return "The signers have checked each of the hub's sums. Nobody can check a hospital's own data.";
-        yield return "A hospital may have replaced its data since. 'fedactors study show' names the present snapshots.";
+        yield return "A hospital may have replaced its data since. 'fedactors study show' lists the current snapshots.";
         if (!Missing.IsEmpty)
-            yield return "Not all hospitals of the study have signed. The signers alone could have made this result.";
-        yield return "The members file is that of the export. Ask the office whether it has revoked a signer since.";
+            yield return "Not all hospitals of the study have signed. The signers alone could have produced this "
+                + "result.";
+        yield return "The members file dates from the export. Ask the office whether it has revoked a signer since.";
         foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))
             yield return Invariant(
                 $"The office replaced the key of {former.Name} on {former.At.UtcDateTime:u}. Only the office ")
-                + "vouches for the new key. Ask this hospital whether it has signed.";
+                + "vouches for the new key. Ask this hospital whether it signed the result.";
     }
 
     private static IEnumerable<string> Name(IEnumerable<ResultAnswer> answers) =>

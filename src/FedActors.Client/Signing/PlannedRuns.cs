@@ -59,13 +59,13 @@ internal static class PlannedRuns
     private static string? ExplainNewRun(CompiledJob job, JobHeader last, VerifiedStudy study)
     {
         if (last.Plan != job.Hash)
-            return "an amendment has changed it";
+            return "an amendment changed it";
         var mayHaveSpent = JobContext.Read(job).HasNoise && study.MayHaveBegun(last);
         if (mayHaveSpent || job.Terms.StartFrom is not null)
             return null;
         if (study.ListRenewals(last.Terms.FullName) is [_, ..] renewals)
             return $"{string.Join(", ", renewals)} replaced its data";
         var hasSameHospitals = study.FindVersion(last.Study)!.Plan.Hospitals.SequenceEqual(study.Plan.Hospitals);
-        return hasSameHospitals ? null : "an amendment has changed the hospitals";
+        return hasSameHospitals ? null : "an amendment changed the hospitals";
     }
 }

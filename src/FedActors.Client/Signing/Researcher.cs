@@ -47,7 +47,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         {
             throw new FaultException(new Fault(ClientFaults.JobFileMissing,
                 "The file is missing, or holds no signed version of a study.", file,
-                "Give the file that FA-8216 has named. Each machine that has seen the version has a copy."));
+                "Specify the file named in error FA-8216. Each machine that has seen the version has a copy."));
         }
     }
 
@@ -80,7 +80,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         var newest = (await FetchStudyAsync(name, cancellationToken)).Signed.Plan;
         if (newest.IsRetracted)
             throw new FaultException(
-                new Fault(StudyFaults.StudyEnded, newest.DescribeEnd(), name, "Nothing is left to do."));
+                new Fault(StudyFaults.StudyEnded, newest.DescribeEnd(), name, "There is nothing left to do."));
         return SignProposal(
             newest with { Version = newest.Version + 1, Reason = "The study is retracted.", IsRetracted = true });
     }
@@ -106,9 +106,9 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             progress.Note(note);
         var submission = JobSubmission.Prepare(file, study.Plan, study.Signed.Federation);
         if (file.Finished is { IsSimulated: true })
-            progress.Note("The job tests the fixed model of a simulation, and no model of this study.");
+            progress.Note("The job evaluates the fixed model of a simulation instead of a model from this study.");
         if (submission.ShowsModel)
-            progress.Note("The job brings a model from this machine. The hub can read it.");
+            progress.Note("The job uploads a model from this machine, which the hub can read.");
         return submission;
     }
 
@@ -123,7 +123,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     {
         progress.Detail(submitted.New
             ? $"Job {submitted.Job} is submitted."
-            : $"Job {submitted.Job} was submitted earlier. A job runs only once. To ask again, give it another name.");
+            : $"Job {submitted.Job} was submitted earlier, and a job runs only once. To run it again, give it another "
+                + "name.");
         return AwaitEndAsync(submitted.Job, cancellationToken);
     }
 
@@ -145,7 +146,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         throw new FaultException(finalStatus.Fault?.ToFault() ?? new Fault(JobFaults.JobFailed,
             $"{UnverifiedReply.SentencePrefix}Job '{finalStatus.Name}' has {finalStatus.Stage}: {finalStatus.Reason}",
             "",
-            "'fedactors job show' says more."));
+            "Run 'fedactors job show' for details."));
     }
 
     internal OperatorRequest.ProposeStudy Sign(StudyPlan plan)
@@ -217,7 +218,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 $"'{earlier}' is neither a folder beside the job file nor a job of the study.",
-                $"{source.Path}: job.model.from", "Name a job that is done, or the folder of a result."));
+                $"{source.Path}: job.model.from", "Specify a finished job or a result folder."));
         }
         finally
         {

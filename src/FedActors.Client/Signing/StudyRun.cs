@@ -60,7 +60,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         {
             if (Directory.Exists(folder))
                 new ResultFolder(folder)
-                    .MarkOutdated($"These files are of an earlier run. The last one failed. {e.Faults[0]}");
+                    .MarkOutdated($"These files are from an earlier run, because the latest run failed. {e.Faults[0]}");
             return new PlannedOutcome(job, folder, Result: null, e.Faults[0]);
         }
     }

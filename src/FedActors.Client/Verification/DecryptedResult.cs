@@ -43,7 +43,7 @@ public sealed class DecryptedResult
     internal static DecryptedResult Open(SealedExport export, MemberIdentity person)
     {
         using var reader = person.ReadReaderKey();
-        const string CannotOpen = "Your key does not open the result that the hub has sent.";
+        const string CannotOpen = "Your key cannot decrypt the result that the hub sent.";
         var (key, bytes) = export.Result.Open(person.SiteKey.Public.Hash, reader)
             ?? throw UnverifiedReply.CreateVerificationFault(CannotOpen);
         var outcome = JobOutcome.Parse(bytes) ?? throw UnverifiedReply.CreateVerificationFault(CannotOpen);
@@ -64,7 +64,8 @@ public sealed class DecryptedResult
     /// <summary>The result.</summary>
     /// <exception cref="FaultException">The fault with which a sum has ended the job.</exception>
     public JobResult RequireResult() => Result ?? throw new FaultException(Outcome.Fault
-        ?? new Fault(JobFaults.JobNotDone, "The job has ended before it had a result.", "", "'job show' says why."));
+        ?? new Fault(JobFaults.JobNotDone, "The job ended without a result.", "",
+            "Run 'job show' to see why."));
 
     /// <summary>Decrypts the weights of the result, and checks them against its hash.</summary>
     /// <exception cref="FaultException">FA-8213: they are other weights.</exception>
@@ -74,7 +75,8 @@ public sealed class DecryptedResult
         if (ResultPart.Model.Decrypt(_key, encrypted) is { } bytes && Digest.Of(bytes) is var hash
             && $"{hash}" == result.WeightsSha256)
             return GlobalModel.WithUnknownLayout(bytes, hash).As(result.ModelMetadata!.Layout);
-        throw UnverifiedReply.CreateVerificationFault("The hub has sent other weights than the hospitals have signed.");
+        throw UnverifiedReply.CreateVerificationFault(
+            "The hub sent weights that differ from those the hospitals signed.");
     }
 
     private static ResultEvidence CollectEvidence(
@@ -101,11 +103,11 @@ public sealed class DecryptedResult
         if (members.HasFormerKey(verdict.Hospital))
             return false;
         throw UnverifiedReply.CreateVerificationFault(
-            $"The hub has sent a verdict on the result that {verdict.Hospital} has not signed.");
+            $"The hub sent a verdict on the result that {verdict.Hospital} has not signed.");
     }
 
     private static string ExplainSilence(HospitalId hospital, MembersFile members) =>
         members.HasFormerKey(hospital)
-            ? "It was away, or the office has since revoked or replaced the key with which it signed."
-            : "It was away or has declined, or the hub withholds its answer.";
+            ? "It was offline, or the office has since revoked or replaced the key with which it signed."
+            : "It was offline or declined, or the hub is withholding its answer.";
 }

@@ -119,8 +119,8 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
             throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
-                "This machine's memory of the study is damaged, or cannot be read.", file,
-                "Let this user read the file, or delete it."));
+                "This machine's record of the study is damaged, or cannot be read.", file,
+                "Give this user read access to the file, or delete it."));
         }
     }
 
@@ -135,8 +135,9 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             _unsavedRecords[file] = value;
-            warn($"{FileFaults.OutputUnwritable.Code()}: {file} cannot be written. So a later command would not notice "
-                + "if the hub went back to an older version or job. Let this user write the identity folder.");
+            warn($"{FileFaults.OutputUnwritable.Code()}: {file} cannot be written, so a later command would not notice "
+                + "if the hub reverted to an older version or job. Give this user write access to the identity "
+                + "folder.");
         }
     }
 }

@@ -67,14 +67,15 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         RequireJob(name, job.Terms.FullName);
         if (!job.HasValidSignature(members.Roster) && !members.HasFormerKeySigned(job.Author, job.Hash, job.Signature))
-            throw UnverifiedReply.CreateVerificationFault("The hub has sent a job that no researcher has signed.");
+            throw UnverifiedReply.CreateVerificationFault("The hub sent a job that no researcher has signed.");
         if (store.FindJob(job.Terms.FullName) is not { } local)
             return false;
         if (!local.IsSameIgnoringAuthor(job.ToHeader()))
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
-                $"The hub answers about another job than the one that you have signed as '{name}'.", "",
-                "If the hub was restored from a backup, a colleague may have taken this name. Then delete "
-                    + $"{store.GetJobPath(local.Terms.FullName)} to read her job. Else tell the federation's office."));
+                $"The hub replied about a different job from the one that you signed as '{name}'.", "",
+                "If the hub was restored from a backup, a colleague may have taken this name. In that case, delete "
+                    + $"{store.GetJobPath(local.Terms.FullName)} to read their job. Otherwise, tell the federation's "
+                    + "office."));
         return true;
     }
 
@@ -84,7 +85,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         var sanitized = UnverifiedReply.RemoveControlCharacters(study.DisplayDetails);
         var notice =
-            UnverifiedReply.FormatNotice("What this says about the jobs, the times of proposals and who is away");
+            UnverifiedReply.FormatNotice("What this says about the jobs, proposal times and who is offline");
         return new VerifiedReply(sanitized, notice);
     }
 
@@ -104,7 +105,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         }
         catch (FormatException)
         {
-            throw UnverifiedReply.CreateVerificationFault("The hub names a fault that does not exist.");
+            throw UnverifiedReply.CreateVerificationFault("The hub reported an error number that does not exist.");
         }
     }
 
@@ -124,7 +125,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         var study = CheckStudy(sent.Plan.Name, reply, knownVersions);
         if (study.FindVersion(sent.Hash) is null)
             throw UnverifiedReply.CreateVerificationFault(
-                "The hub shows the study without the version that you have sent.");
+                "The hub shows the study without the version that you sent.");
         return CreateStudyReply(study);
     }
 
@@ -148,14 +149,14 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         if (hubListing.Version == local.Version)
             return new VerifiedReply(local);
         return new VerifiedReply(
-            local, $"{UnverifiedReply.SentencePrefix}It uses the members file of version {hubListing.Version}.");
+            local, $"{UnverifiedReply.SentencePrefix}It uses version {hubListing.Version} of the members file.");
     }
 
     private VerifiedReply CheckSubmission(SignedJob sent, JobAccepted accepted)
     {
         if (accepted.Job != sent.Terms.FullName || !accepted.Accepted)
             throw UnverifiedReply.CreateVerificationFault(
-                $"The hub has confirmed something else than your job '{sent.Terms.FullName}'.");
+                $"The hub confirmed something other than your job '{sent.Terms.FullName}'.");
         store.Remember(sent.ToHeader());
         return MarkUnverified(accepted);
     }
@@ -164,7 +165,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         if (!listing.Requests.All(request => request.IsSignedByItsKey(members.Roster.Federation)))
             throw UnverifiedReply.CreateVerificationFault(
-                "The hub has sent a request for the office that its key has not signed.");
+                "The hub sent a request for the office that its key has not signed.");
         return MarkUnverified(listing);
     }
 
@@ -205,8 +206,8 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         if (requested is null || requested == repliedName || IsUnambiguousShortName(requested, repliedName))
             return true;
         throw new FaultException(new Fault(StudyFaults.SignatureWrong,
-            $"The hub answers about another job than '{requested}'.", "",
-            "Write the job's name as STUDY.JOB. If the fault stays, tell the federation's office."));
+            $"The hub replied about a job other than '{requested}'.", "",
+            "Write the job's name as STUDY.JOB. If the error persists, tell the federation's office."));
     }
 
     private bool IsUnambiguousShortName(string requested, string repliedName)

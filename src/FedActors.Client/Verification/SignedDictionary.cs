@@ -19,8 +19,8 @@ internal static class SignedDictionary
             .Where(hospital => reply.Hospitals.Contains($"{hospital}"));
         if (!hospitals.Any(hospital => offered.IsSignedBy(hospital, roster)))
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
-                "The hub has sent a dictionary that none of your hospitals has signed.", $"dataset {asked.Name}",
-                "Try again. If the fault stays, tell the federation's office, and get the dictionary from a "
+                "The hub sent a dictionary that none of your hospitals has signed.", $"dataset {asked.Name}",
+                "Try again. If the error persists, tell the federation's office and get the dictionary from a "
                     + "hospital."));
         return reply with { Dictionary = DictionaryFile.Write(reply.Columns) };
     }

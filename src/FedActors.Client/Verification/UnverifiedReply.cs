@@ -27,11 +27,11 @@ internal static class UnverifiedReply
     /// <summary>FA-8213, for a reply that has failed its check.</summary>
     internal static FaultException CreateVerificationFault(string what) =>
         new(new Fault(StudyFaults.SignatureWrong, what, "",
-        "Nothing of this reply was used. Try again. If the fault stays, tell the federation's office."));
+        "Nothing in this reply was used. Try again. If the error persists, tell the federation's office."));
 
     /// <summary>FA-8213, for a reply that does not fit its request.</summary>
     internal static FaultException CreateWrongTypeFault() =>
-        CreateVerificationFault("The hub has answered another question.");
+        CreateVerificationFault("The hub answered a different question.");
 
     /// <summary>Reads a reply. No list of it holds null.</summary>
     /// <exception cref="JsonException">The text is no such reply.</exception>

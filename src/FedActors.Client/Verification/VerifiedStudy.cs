@@ -59,7 +59,7 @@ public sealed class VerifiedStudy
     {
         if (reply.Evidence is not { } evidence || reply.Versions.Length != evidence.Earlier.Length + 1)
             throw UnverifiedReply.CreateVerificationFault(
-                "The hub has sent a study without the signatures of all its versions.");
+                "The hub sent a study without the signatures of all its versions.");
         ImmutableArray<SignedStudy> versions = [.. evidence.Earlier, reply.Signed];
         CheckVersions(versions, name, members);
         if (!JsonElement.DeepEquals(RebuildDetails(reply, evidence).ToJson(), reply.ToJson()))
@@ -149,16 +149,16 @@ public sealed class VerifiedStudy
         foreach (var (index, version) in versions.Index())
         {
             if (version.Plan.Name != name || version.Federation != members.Roster.Federation)
-                throw UnverifiedReply.CreateVerificationFault($"The hub has sent another study than '{name}'.");
+                throw UnverifiedReply.CreateVerificationFault($"The hub sent a study other than '{name}'.");
             if (!version.HasValidSignature(members.Roster)
                 && !members.HasFormerKeySigned(version.Author, version.Hash, version.Signature))
                 throw UnverifiedReply.CreateVerificationFault(
-                    "The hub has sent a study that no researcher has signed.");
+                    "The hub sent a study that no researcher has signed.");
             var breaksRule = StudyRules.FindFaults(version).Any()
                 || index > 0 && StudyVersions.Check(versions[..index], version, DateTimeOffset.MinValue) is not null;
             if (breaksRule)
                 throw UnverifiedReply.CreateVerificationFault(
-                    "The hub has sent a version of the study that no hospital would accept.");
+                    "The hub sent a version of the study that no hospital would accept.");
         }
     }
 
@@ -180,11 +180,11 @@ public sealed class VerifiedStudy
         if (!hospitals.SequenceEqual(newest.Plan.Hospitals.Intersect(hospitals))
             || evidence.Answers.Any(entry => entry.Answer.Request != newest.Hash))
             throw UnverifiedReply.CreateVerificationFault(
-                "The hub has sent answers that do not belong to this version of the study.");
+                "The hub sent answers that do not belong to this version of the study.");
         var signedEvidence = evidence.KeepSignedAnswers(members.Roster);
         var unsigned = hospitals.Except(signedEvidence.Answers.Select(entry => entry.Hospital));
         if (unsigned.Where(hospital => !members.HasFormerKey(hospital)).ToList() is [var forged, ..])
-            throw UnverifiedReply.CreateVerificationFault($"The hub has sent an answer that {forged} has not signed.");
+            throw UnverifiedReply.CreateVerificationFault($"The hub sent an answer that {forged} has not signed.");
         return signedEvidence;
     }
 

@@ -32,7 +32,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
 
     public string? Alarm => hospital.Connectivity.FindFault(clock.GetUtcNow()) is null
         ? null
-        : "The hub is unreachable, so no new study arrives. Your decisions still count at once.";
+        : "The hub is unreachable, so new studies cannot arrive. Your decisions still take effect immediately.";
 
     private HospitalNode Started => hospital.Started;
 

@@ -21,11 +21,11 @@ internal sealed class ApprovalChecks(DataOfficer officer)
         if (officer.ReviewedPageHash is not null || requestedPlan.Version == (officer.SeenVersion ?? 1))
             return;
         var why = officer.SeenVersion is { } seen
-            ? $"You have read version {seen}, but version {requestedPlan.Version} is to be decided."
-            : "The study has been amended, so an approval must name the version that you have read.";
+            ? $"You have read version {seen}, but version {requestedPlan.Version} is the one awaiting a decision."
+            : "The study has been amended, so an approval must specify the version that you read.";
         throw new FaultException(
             new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {why}", requestedPlan.Name,
-            $"Read 'fedactors study show {requestedPlan.Name} --config {officer.Node.File}'. Then repeat this command "
+            $"Read 'fedactors study show {requestedPlan.Name} --config {officer.Node.File}', then repeat this command "
                 + "with --study-version N, where N is the version in that page's first line."));
     }
 
@@ -35,7 +35,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
         if (officer.ReviewedPageHash is not null && officer.ReviewedPageHash != review.ComputeStamp(job))
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 "There is a new decision or warning since you opened the page. Nothing was changed.", "",
-                "Go back, load the page again, and read it."));
+                "Go back, reload the page and read it again."));
     }
 
     // Returns the keys of the approval. The stamp of a page covers the warnings, which name each new key.
@@ -60,8 +60,8 @@ internal sealed class ApprovalChecks(DataOfficer officer)
             {
                 What = $"Nothing was changed. {accessFault.What}",
                 Where = officer.Node.Settings.Privacy?.Policy ?? officer.Node.File,
-                Fix = "The researchers read this reason, and can ask for less. Raise maximum-access only if your "
-                    + "hospital accepts the risks on the study's page.",
+                Fix = "The researchers will see this reason and can request less access. Raise maximum-access only if "
+                    + "your hospital accepts the risks on the study's page.",
             });
     }
 
@@ -74,8 +74,8 @@ internal sealed class ApprovalChecks(DataOfficer officer)
             Thread.Sleep(DataOfficer.PollInterval);
         if (sources.FindObstacle() is { } unread)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {unread}", "",
-                "You can approve only source code that your page shows. Its warnings say what the files wait for. "
-                    + "After a refusal, they come again with the researchers' next amendment."));
+                "You can approve only source code that your page shows. Its warnings say why the files are delayed. "
+                    + "After a refusal, they are sent again with the researchers' next amendment."));
     }
 
     // Only an approval compares the true number of patients with the public one. A job's refusal would reveal it.

@@ -92,7 +92,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (study.WasApproved && review.Plan.Explore.Jobs > 0)
         {
             var remaining = study.Approval is { StopsExploring: true }
-                ? "Exploring has stopped, because you have renewed the snapshot."
+                ? "Exploring has stopped because you renewed the snapshot."
                 : $"{study.CountJobsLeft()} remain.";
             yield return new(
                 "Exploring jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
@@ -269,7 +269,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 $"{e.Officer} withdrew. {e.Reason}",
             StudyEvent.StudyRefused e => $"{e.Officer} refused it. {e.Reason}",
             _ => throw new ArgumentOutOfRangeException(
-                nameof(decision), decision, "This is no decision about a study."),
+                nameof(decision), decision, "This is not a decision about a study."),
         };
 
     private static IEnumerable<string> DescribeCommands(StudyReview review)
@@ -295,7 +295,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
         foreach (var job in review.HeldJobs)
         {
-            yield return $"The result of job {job.Signed.Terms.Name} waits for you. Read it, and then release it:";
+            yield return $"The result of job {job.Signed.Terms.Name} is waiting for you. Read it, and then release it:";
             yield return $"fedactors study show {target} --job {job.Signed.Terms.Name}";
             yield return $"fedactors study release {target} --job {job.Signed.Terms.Name}";
         }
@@ -308,7 +308,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (!review.Study.WasApproved)
             yield break;
         yield return $"fedactors study withdraw {target}";
-        yield return "To read a job and its result, and to see what has left:";
+        yield return "To read a job and its result, and to see the disclosure log:";
         yield return $"fedactors study show {target} --job NAME";
         yield return $"fedactors releases list --config {review.Node.File} --study {review.Plan.Name}";
     }

@@ -153,8 +153,8 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     /// <returns>A warning for the officer; null if the hub has acknowledged the entry.</returns>
     public string? WaitForHubAcknowledgement()
     {
-        const string Risk = "The decision counts at once, but no witness knows of it yet. Until one does, an old copy "
-            + "of this disk would undo it unnoticed.";
+        const string Risk = "The decision takes effect immediately, but no witness knows about it yet. Until one does, "
+            + "restoring an old copy of this disk would silently undo it.";
         var entries = StudyLog.ReadLinks().Count;
         if (!OfficerLoginLink.IsRunning(Node))
             return $"{Risk} Start the node.";
@@ -180,7 +180,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     internal StudyEntry Find(StudyLog studyLog, string name) =>
         studyLog.FindStudy(name) ?? throw new FaultException(new Fault(
         JobFaults.UnknownStudy, $"No study '{name}' has arrived at this hospital.", Node.File,
-        "'study list' shows the studies. A study arrives only while the node runs and reaches the hub."));
+        "'study list' shows the studies. A study arrives only while the node is running and connected to the hub."));
 
     internal StudyEntry RequireApproved(string name)
     {
@@ -189,12 +189,13 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
         if (verdict == Verdict.Approved)
             return study;
         throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-            $"The study is not approved. It is {EnumText.Of(verdict)}.", name, "Decide about the whole study first."));
+            $"The study is not approved. It is {EnumText.Of(verdict)}.", name,
+            "Approve or refuse the study itself first."));
     }
 
     internal static FaultException RefuseUnwritable(string what, Exception cause) => new(new Fault(
         FileFaults.OutputUnwritable, $"{what} cannot be written: {cause.Message.TrimEnd('.')}.", "node.data",
-        "Run the command as the user that runs the node. Check the free space on this disk."));
+        "Run the command as the user that runs the node, and check the free space on this disk."));
 
     private ImmutableArray<StudyReview> Describe(StudyLog studyLog, IEnumerable<StudyEntry> studies)
     {

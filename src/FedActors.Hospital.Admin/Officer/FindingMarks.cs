@@ -35,7 +35,7 @@ public sealed class FindingMarks(DataOfficer officer)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 $"Nothing was changed. The study has no finding in '{subject}', or it has changed since you read it.",
                 name,
-                officer.IsInBrowser ? "Go back, and load the page again." : "'findings list' shows the findings."));
+                officer.IsInBrowser ? "Go back and reload the page." : "'findings list' shows the findings."));
         var mark = decide(finding);
         try
         {

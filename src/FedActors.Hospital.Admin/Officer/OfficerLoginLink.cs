@@ -16,7 +16,7 @@ public static class OfficerLoginLink
     {
         if (string.IsNullOrWhiteSpace(officer) || officer.Length > UntrustedText.MaxLength)
             throw new FaultException(new Fault(
-                InputFaults.Usage, "--officer is empty or too long.", "command line", "Give your name."));
+                InputFaults.Usage, "--officer is empty or too long.", "command line", "Enter your name."));
         try
         {
             var link = IsRunning(node) ? LoginLinks.ForNode(node.Data, clock).Issue(officer.Trim()) : null;

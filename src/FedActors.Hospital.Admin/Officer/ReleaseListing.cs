@@ -55,10 +55,11 @@ public sealed class ReleaseListing(string? study, string? job)
         _head = file.Verify(Add);
         if (KnownLink is not null && _knownLinkEntryNumber is null)
             throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged,
-                "The release record does not contain this link.", file.LinesPath,
+                "The disclosure log does not contain this link.", file.LinesPath,
                 _gaps.Count > 0
                     ? $"The link may be from a gap. {_gaps[^1].Entry.Note}"
-                    : "Either the record was written anew, or the link is of another record. Compare with a backup."));
+                    : "Either the log was rewritten, or the link belongs to a different log. Compare the log with a "
+                        + "backup."));
     }
 
     public object ToDocument() => new
@@ -125,18 +126,18 @@ public sealed class ReleaseListing(string? study, string? job)
             output.WriteLine(UntrustedText.Sanitize(line));
         if (_firstEntryTime is not { } begun)
         {
-            output.WriteLine("The release record has no entry.");
+            output.WriteLine("The disclosure log is empty.");
             return;
         }
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
-            output.WriteLine("No entry has this study and job.");
+            output.WriteLine("No entry matches this study and job.");
         output.WriteLine(
-            Invariant($"The record is {State}. It has {_head.Entries:#,0} entries, the first of {FormatTime(begun)}."));
+            Invariant($"The log is {State}. It has {_head.Entries:#,0} entries, the first from {FormatTime(begun)}."));
         if (_knownLinkEntryNumber is { } number)
-            output.WriteLine(Invariant($"The given link matches: the record is unchanged up to entry {number:#,0}."));
+            output.WriteLine(Invariant($"The given link matches: the log is unchanged up to entry {number:#,0}."));
         output.WriteLine($"Link {_head.Link}");
-        output.WriteLine("Save the link where this machine's administrators cannot change it. Compare it later with "
-            + "--link. --csv FILE writes every entry.");
+        output.WriteLine("Save the link where this machine's administrators cannot change it, and compare it later "
+            + "with --link. --csv FILE writes every entry.");
     }
 
     private void Add(ChainedEntry<ReleaseEntry> line)

@@ -96,8 +96,8 @@ public sealed record SnapshotCandidate(
         if (OptOuts.Ids.Count > OptedOut)
             yield return Invariant(
                 $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of ")
-                + "opt-outs match no patient of this dataset. Check that each line is exactly one id, "
-                + "as in the column patient.";
+                + "opt-outs match no patient of this dataset. Check that each line is exactly one id, as in the "
+                + "patient column.";
     }
 
     // An opt-out that matches one patient exactly can still miss other rows of the same patient.
@@ -115,7 +115,7 @@ public sealed record SnapshotCandidate(
             "An opt-out differs from a patient's id only in leading zeros, case, spaces or punctuation. The snapshot "
                 + Invariant($"would keep this patient. Lines with such an opt-out: {lines.Count:#,0}."),
             $"{node.Settings.OptedOut}, line {lines[0].Index + 1}",
-            "Write these ids exactly as in the column patient, in each spelling that occurs there. If they belong to "
+            "Write these ids exactly as in the patient column, in each spelling that occurs there. If they belong to "
                 + "other patients, give those clearly different ids in the query."));
     }
 
@@ -134,7 +134,7 @@ public sealed record SnapshotCandidate(
         var datasets = node.Settings.Datasets;
         return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(
             JobFaults.DatasetUnavailable, $"This hospital has no dataset '{UntrustedText.Sanitize(name)}'.",
-            $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node needs no restart for this."));
+            $"{node.File}: node.hospital.datasets", "Describe the dataset there. The node does not need a restart."));
     }
 
     // The snapshots that a job has read, or can still read.
@@ -162,7 +162,7 @@ public sealed record SnapshotCandidate(
             }
             if (string.Join(
                 ", ", ListSmallDifferences(snapshot.Fingerprints!, fingerprints)) is { Length: > 0 } groups)
-                yield return $"Today's patients differ from {earlier} in a small group ({groups}). Two results "
+                yield return $"Today's patients differ from {earlier} by only a small group ({groups}). Two results "
                     + "without differential privacy can reveal the values of these patients.";
         }
     }
@@ -182,8 +182,8 @@ public sealed record SnapshotCandidate(
     {
         var differing = study.Hospitals.Except(other.Hospitals).Concat(other.Hospitals.Except(study.Hospitals)).Order();
         return differing.Any()
-            ? $"Study {other.Name} has the same dataset, but other hospitals. Two results without differential privacy "
-                + $"can reveal the totals of {string.Join(", ", differing)}."
+            ? $"Study {other.Name} has the same dataset, but different hospitals. Two results without differential "
+                + $"privacy can reveal the totals of {string.Join(", ", differing)}."
             : null;
     }
 }

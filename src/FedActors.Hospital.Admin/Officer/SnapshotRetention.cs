@@ -30,7 +30,8 @@ public sealed class SnapshotRetention(DataOfficer officer)
     public void Close(string name, DateOnly today)
     {
         var study = officer.ReadStudy(name);
-        const string Fix = "Set the wrong clock. To delete the snapshot whatever the date is, withdraw from the study.";
+        const string Fix =
+            "Correct whichever clock is wrong. To delete the snapshot regardless of the date, withdraw from the study.";
         if (ClockMonitor.Read(officer.Node.Data).IsWrong)
             throw new FaultException(new Fault(HospitalFaults.ClockOff,
                 "Nothing was deleted. This machine's clock differed from the hub's at their last contact.", name, Fix));
@@ -38,8 +39,8 @@ public sealed class SnapshotRetention(DataOfficer officer)
         // The officer's time zone can be a day ahead of UTC, or a day behind.
         if (Math.Abs(today.DayNumber - machineDate.DayNumber) > 1)
             throw new FaultException(new Fault(HospitalFaults.ClockOff,
-                Invariant($"Nothing was deleted. You gave the date {today:yyyy-MM-dd}, but this machine's clock says ")
-                    + Invariant($"{officer.Now:u}."), name, Fix));
+                Invariant($"Nothing was deleted. You entered the date {today:yyyy-MM-dd}, but this machine's clock ")
+                    + Invariant($"says {officer.Now:u}."), name, Fix));
         if (today <= study.Plan.Ends || !study.Plan.HasEnded(officer.Now))
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
                 Invariant($"The study has not ended. Its last day is {study.Plan.Ends:yyyy-MM-dd}, in UTC."), name,
@@ -56,7 +57,7 @@ public sealed class SnapshotRetention(DataOfficer officer)
             DeleteUnused(study, confirmed);
         var known = officer.StudyLog.ReadOrThrow().Studies.SelectMany(study => study.Snapshots);
         foreach (var file in officer.Snapshots.DeleteLeftovers(known, confirmed))
-            officer.Log($"The file {file} is deleted, because it belongs to no study.");
+            officer.Log($"The file {file} was deleted because it belongs to no study.");
     }
 
     // A job's keys would open recorded sums. Its result stays longer, so that the hospital signs no second one.
@@ -97,7 +98,7 @@ public sealed class SnapshotRetention(DataOfficer officer)
         var releases = new ReleaseFile(officer.Node.Data, officer.Clock);
         releases.RecordDeletion(study.Plan.Name, snapshot, reason, officer.Name);
         officer.Snapshots.Delete(snapshot);
-        officer.Log($"A snapshot of study {study.Plan.Name} is deleted. {reason}");
+        officer.Log($"A snapshot of study {study.Plan.Name} was deleted. {reason}");
         return new StudyEvent.SnapshotDeleted(officer.Now, study.Plan.Name, snapshot) { ClosedBy = closedBy };
     }
 }

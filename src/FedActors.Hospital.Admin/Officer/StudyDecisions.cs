@@ -88,8 +88,8 @@ public sealed class StudyDecisions(DataOfficer officer)
         var entry = review.HeldJobs.FirstOrDefault(held => held.Name == $"{name}.{job}");
         if (entry?.Held is null || new ResultStore(officer.Node.Data).ComputeHash(entry.Name) != entry.Held.Result)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                $"No result of job '{job}' waits for you, or this hospital lacks its copy.", name,
-                "'study show' lists the results that wait. If a copy is missing, check the disk and the node's log."));
+                $"No result of job '{job}' is waiting for you, or this hospital's copy is missing.", name,
+                "'study show' lists the pending results. If a copy is missing, check the disk and the node's log."));
         _checks.RequireSeen(review, entry);
         officer.AppendEvent(
             _ => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held.Result, officer.Name));
@@ -145,7 +145,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         if (!isRenewal)
             _checks.RequireSeen(officer.ReviewWithoutSnapshot(name) with { Candidate = candidate });
         var howToAccept =
-            officer.IsInBrowser ? "go back, and tick the box." : "repeat the command with --accept-difference.";
+            officer.IsInBrowser ? "go back and tick the box." : "repeat the command with --accept-difference.";
         if (!acceptsDifference && !candidate.Refusals.IsEmpty)
             throw new FaultException(new Fault(HospitalFaults.SnapshotsDiffer,
                 $"Nothing was changed. {string.Join(' ', candidate.Refusals)}", name,
@@ -200,7 +200,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         if (current.Decisions.Count == reviewed.Decisions.Count && current.Newest.Hash == reviewed.Newest.Hash)
             return decide();
         throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-            "Somebody else has just decided about this study, or has amended it.", reviewed.Plan.Name,
+            "Someone else has just amended this study or made a decision on it.", reviewed.Plan.Name,
             "Run 'study show', and decide again."));
     });
 }

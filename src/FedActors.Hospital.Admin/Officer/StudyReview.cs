@@ -247,11 +247,11 @@ public sealed record StudyReview(
     public string? ExplainAccess()
     {
         if (HasApproval && CheckAccess(Study.Signed) is { } accessFault)
-            return $"{accessFault.Code}: Your policy stops this approved study. {accessFault.What} The study runs "
-                + "again if you raise the policy. To end it, and to delete its snapshot, withdraw.";
+            return $"{accessFault.Code}: Your policy blocks this approved study. {accessFault.What} The study runs "
+                + "again if you raise the policy. To end it and delete its snapshot, withdraw.";
         return AccessFault is { } accessProblem
             ? $"{accessProblem.Code}: Version {RequestedVersion.Plan.Version} cannot be approved. {accessProblem.What} "
-                + "The researchers read this reason."
+                + "The researchers will see this reason."
             : null;
     }
 
@@ -318,8 +318,8 @@ public sealed record StudyReview(
             warnings.Add(accessProblem);
         var minPatients = Math.Max(RequestedVersion.Plan.MinimumCount, StudyPlan.DefaultMinimumCount);
         if (Patients < minPatients && Level > AccessLevel.Private)
-            warnings.Add($"This hospital has fewer than {minPatients} patients. "
-                + "Any figure that is its own then describes single patients.");
+            warnings.Add($"This hospital has fewer than {minPatients} patients, so any figure for this hospital alone "
+                + "describes individual patients.");
         warnings.AddRange(Incidents.Select(incident => incident.Summarise()));
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
@@ -431,12 +431,12 @@ public sealed record StudyReview(
     {
         var since = Study.WasApproved ? "the last approval" : "the study arrived";
         foreach (var key in NewKeys)
-            yield return $"{key.Name} has got a new key since {since}. "
-                + $"Its SHA-256 begins with {key.Key.ToString()[..16]}.";
+            yield return $"{key.Name} has received a new key since {since}. Its SHA-256 begins with "
+                + $"{key.Key.ToString()[..16]}.";
         if (!NewKeys.IsEmpty)
             yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
                 + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "
-                + "the new key is theirs. 'fedactors members list' shows a person the same digits.";
+                + "the new key is theirs. 'fedactors members list' shows them the same digits.";
     }
 
     private IEnumerable<string> ListRestoreWarnings(StudyEvent.Restored restore)
@@ -446,17 +446,17 @@ public sealed record StudyReview(
         // A study from the gap arrives again, and looks new.
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && restore.Loss?.HadLeft(Study) == true)
-            yield return "This hospital had refused or left this study, and the old copy lacks that decision. Do not "
+            yield return "This hospital refused or left this study, but the old copy lacks that decision. Do not "
                 + "approve it unless the hospital wants to return.";
         if (isUndecided)
-            yield return $"This node {restore.Describe()}, and has forgotten everything {gap}. Check in your own "
-                + "files that the hospital has not refused or left this study, or run its jobs, in that time. Check "
-                + "that the policy and the list of opt-outs are current.";
+            yield return $"This node {restore.Describe()} and has lost everything {gap}. Check in your own files that "
+                + "the hospital has not refused or left this study, or run its jobs, in that time. Also check that the "
+                + "policy and the opt-out list are current.";
         if (isUndecided && restore.Loss is { } loss)
             yield return loss.Describe();
         if (Study.IsRestored)
             yield return $"Each job of this study needs your approval, because it may have run {gap}. A job that runs "
-                + "again on other patients reveals the difference. A new study needs only one approval.";
+                + "again on different patients reveals the difference. A new study needs only one approval.";
         if (StudyLog.FindReconciliationFault(ReadLedger()?.ReconciledAt ?? -1) is { } unreconciled)
             yield return FormatFault(unreconciled);
     }
@@ -465,21 +465,22 @@ public sealed record StudyReview(
     {
         if (LacksSnapshot)
             yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
-                + $"Restore the folder snapshots. Or renew it in the console, or with 'study renew {Plan.Name}'.";
+                + "Restore the snapshots folder, or renew the snapshot in the console or with 'study renew "
+                + $"{Plan.Name}'.";
         if (OptOutList.FindChange(Node, approval) is { } change)
             yield return FormatFault(change);
         if (Study.Jobs.Exists(Study.IsOutdated))
-            yield return "Earlier jobs of this study have read an earlier snapshot. Each planned job may run once "
-                + "more. A similar job without differential privacy reveals the patients by whom the snapshots differ.";
+            yield return "Earlier jobs of this study used an earlier snapshot. Each planned job may run once more. A "
+                + "similar job without differential privacy reveals the patients who differ between the snapshots.";
         if (HasStoppedExploring)
-            yield return "Exploring has stopped, because the snapshot was renewed. An approval allows it again.";
+            yield return "Exploring has stopped because the snapshot was renewed. Approve the study again to allow it.";
     }
 
     private IEnumerable<string> ListBudgetWarnings(PrivacyBudget budget, HospitalPolicy policy)
     {
         if (NeedsCount)
-            yield return "The policy's nominal-patients are fewer than at the last approval, or are new. The study's "
-                + "jobs with differential privacy wait until you approve it again.";
+            yield return "The policy's nominal-patients is new, or lower than at the last approval. The study's jobs "
+                + "with differential privacy wait until you approve it again.";
         if (Patients is { } patients && policy.CheckNominalPatients(patients) is { } misjudged)
             yield return FormatFault(misjudged);
         if (ReadLedger() is not { } ledger)
@@ -488,7 +489,8 @@ public sealed record StudyReview(
             yield return FormatFault(change);
         var isUndecided = Verdict == Verdict.Pending && !HasApproval;
         if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
-            yield return "The study's budget may be more than your policy has left. The policy's limit counts.";
+            yield return "The study's budget may be more than your policy has left, in which case the policy's limit "
+                + "applies.";
     }
 
     private PrivacyLedger? ReadLedger() =>

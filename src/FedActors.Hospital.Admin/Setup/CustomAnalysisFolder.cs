@@ -115,8 +115,8 @@ public sealed class CustomAnalysisFolder(string data)
             throw CreateException();
 
         private FaultException CreateException() => new(new Fault(StudyFaults.OnlyNodeCanRead,
-            $"The analysis {Name}, revision {Revision}, is not part of FedActors. This hospital's operator has "
-                + "installed it in the node, and only the node can describe this job.",
+            $"The analysis {Name}, revision {Revision}, is not part of FedActors. This hospital's operator installed "
+                + "it on the node, and only the node can describe this job.",
             "job.analysis",
             "Read and approve the study in the node's console. For its link, run 'fedactors console --config "
                 + "NODE.conf'."));

@@ -55,5 +55,5 @@ public sealed record HospitalNode(string File, string Data, string Identity, Hos
     /// <summary>The fault for a hub's node file where a hospital's is needed.</summary>
     public static FaultException RefuseHub(string file) => new(new Fault(HospitalFaults.SettingOfAnotherRole,
         "This is the node file of a hub. Only a hospital has patients and approves studies.", file,
-        "Give the node file of a hospital."));
+        "Specify a hospital's node file."));
 }

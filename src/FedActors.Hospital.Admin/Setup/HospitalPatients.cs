@@ -95,7 +95,7 @@ public sealed class HospitalPatients
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
-                folder, "Set node.data to a folder that this user may write."));
+                folder, "Set node.data to a folder that this user can write to."));
         }
         return $"{total} patients are loaded{change}. {heldOut} of them are held out of training.";
     }
@@ -117,21 +117,21 @@ public sealed class HospitalPatients
                 return key;
             throw CreateKeyException(
                 "The holdout key differs from the key of the node's last start.",
-                $"Restore the earlier key from its backup. "
-                    + $"If that key is lost for good, keep the new one{recordingAdvice}.");
+                "Restore the earlier key from its backup. If that key is lost permanently, keep the new "
+                    + $"one{recordingAdvice}.");
         }
         isNew = ledger is null && lastStart?.Key is null;
         if (isNew)
             return HoldoutKeyFile.GenerateKey();
         throw CreateKeyException("The hospital's holdout key is missing.", ledger is not null && !File.Exists(ledger)
             ? "Restore the ledger and the key from their backup. If no job has used these patients yet, run 'fedactors "
-                + "privacy create', which makes both files."
-            : "Restore the file from its backup. If these patients never had a key, or it is lost for good, run "
+                + "privacy create', which creates both files."
+            : "Restore the file from its backup. If these patients never had a key, or it is permanently lost, run "
                 + $"'fedactors privacy holdout-key --file {file}'{recordingAdvice}.");
 
         FaultException CreateKeyException(string what, string fix) => new(new Fault(HospitalFaults.HoldoutKeyMissing,
-            $"{what} With another key, the hospital would train on patients that earlier "
-                + "models were tested on.", file, fix));
+            $"{what} With a different key, the hospital would train on patients that earlier models were evaluated "
+                + "on.", file, fix));
     }
 
     private static string ComputeFingerprint(byte[] key) => Digest.Of(key).ToString()[..16];

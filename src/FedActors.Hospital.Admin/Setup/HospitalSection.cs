@@ -55,7 +55,8 @@ public static class HospitalSection
             reader.Report(HospitalFaults.PolicyWithoutLedger,
                 "A privacy policy needs a ledger, and a ledger needs a policy.",
                 policy.Length == 0 ? "policy" : "ledger",
-                "Name both files or neither. Without them, the hospital declines every job with differential privacy.");
+                "Specify both files or neither. Without them, the hospital declines every job with differential "
+                    + "privacy.");
         return policy.Length == 0 || ledger.Length == 0 ? null : new PrivacyFiles(policy, ledger);
     }
 

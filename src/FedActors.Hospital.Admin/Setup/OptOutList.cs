@@ -32,8 +32,8 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(DataFaults.OptOutsUnusable,
-                "The list of patients who have opted out cannot be read.", file!,
-                "Write one id on each line. The file may be empty, but it must exist."));
+                "The opt-out list cannot be read.", file!,
+                "Write one id per line. The file may be empty, but it must exist."));
         }
     }
 
@@ -43,8 +43,9 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
         try
         {
             return Read(node).Hash == approval.OptOuts ? null : new Fault(DataFaults.OptOutsUnusable,
-                "The list of opt-outs has changed since the snapshot. The study's jobs still read the former patients.",
-                "", $"To apply the list, renew the snapshot in the console, or with 'study renew {approval.Study}'.");
+                "The opt-out list has changed since the snapshot was taken, but the study's jobs still use that "
+                    + "snapshot.",
+                "", $"To apply the list, renew the snapshot in the console or with 'study renew {approval.Study}'.");
         }
         catch (FaultException e)
         {

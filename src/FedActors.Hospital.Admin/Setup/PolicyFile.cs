@@ -28,10 +28,10 @@ public static class PolicyFile
     {
         if (!File.Exists(path))
             throw new FaultException(new Fault(PrivacyFaults.PolicyMissing, $"There is no policy file '{path}'.",
-                path, "Give the path of a policy file. hocon/policy.conf shows every key."));
+                path, "Specify the path of a policy file. hocon/policy.conf shows every key."));
         var faults = new List<Fault>();
         var text = HoconStructure.ReadFile(path, PrivacyFaults.PolicyMissing,
-            "Check that this user may read the file.");
+            "Check that this user can read the file.");
         var config = HoconFile.Parse(text, path).WithFallback(ReferenceConfig.Policy);
         HoconReader.ReportStrayKeys(config, "policy", path, faults);
         var reader = HoconReader.Of(config, "policy", path, faults);

@@ -47,7 +47,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
             return cost;
         var author = job?.Author ?? study.Author;
         if (_spentInTurn.GetValueOrDefault(author) >= 1)
-            throw Postpone("The hospital is still reading other requests of this person.");
+            throw Postpone("The hospital is still reading other requests from this person.");
         if (job is not null || !study.Plan.IsRetracted)
             RequireCapacity(studyLog, author);
         return _passed.GetOrAdd(request, () => RunTrial(request, author, study, job?.Compiled));
@@ -97,10 +97,11 @@ internal sealed class RequestThrottle(HospitalStudies studies)
     private void RequireCapacity(StudyLog studyLog, string author)
     {
         if (studyLog.TooCostly.Values.Count(refusal => refusal.Author == author) >= MaxRefusals)
-            throw Postpone("Too many requests of this person were too costly. Another researcher must send this one.");
+            throw Postpone(
+                "Too many requests from this person were too costly. Another researcher must send this one.");
         var now = studies.Clock.GetUtcNow();
         if (studyLog.Studies.Sum(study => study.SumUndecidedParsingCost(author, now)) >= MaxUndecided)
-            throw Postpone("Too many costly requests of this person wait for the data officer. This one follows when "
-                + "they are decided or retracted.");
+            throw Postpone("Too many costly requests from this person are waiting for the data officer. This one "
+                + "follows when they are decided or retracted.");
     }
 }

@@ -250,7 +250,8 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         if (hasContinued && !closed.IsFinal)
             return;
         if (!IsAfterJob)
-            Effects.Info("Job {Job} has ended or pauses. The last aggregation with an update from {Hospital}: {Round}",
+            Effects.Info(
+                "Job {Job} has ended or is paused. The last aggregation with an update from {Hospital}: {Round}",
                 Name, hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
         if (closed.IsFinal || !closed.IsPause)
             hospital.Compute(CreateTask(closed, Peer.Nobody));
@@ -378,7 +379,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
     {
         // Reasons differ by their number. The text after the number may change with every attempt.
         if (_logged.Add($"{refusal.Reason} {refusal.Number}"))
-            Effects.Info("{Hospital} declines job {Job}, from {RoundId} on: {Reason}",
+            Effects.Info("{Hospital} declines job {Job}, starting at {RoundId}: {Reason}",
                 hospital.Id, Name, turn.Offer.Id, refusal.Detail);
         StopWork(turn);
         turn.Phase = Phase.Declined;

@@ -200,8 +200,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 [signed.Plan.Version, name, accessFault.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
             log(new Effect.Log(Severity.Warning,
-                LogEvents.Approval + " Study {Study} of {Person} waits for the data officer. Run "
-                + "'fedactors study show {Again} --config NODE.conf'", [name, signed.Author, name]));
+                LogEvents.Approval + " Study {Study} of {Person} is waiting for the data officer. Run 'fedactors study "
+                + "show {Again} --config NODE.conf'", [name, signed.Author, name]));
         else
             log(new Effect.Log(
                 Severity.Info, "Version {Version} of study {Study} needs no decision", [signed.Plan.Version, name]));
@@ -235,7 +235,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var existing = studyLog.FindStudy(study.Plan.Name);
         if (existing is null && !study.Plan.Hospitals.Contains(site.Hospital))
             throw CreateException(
-                JobFaults.NotInStudy, "The study does not name this hospital.", "Tell the hub's operator.");
+                JobFaults.NotInStudy, "The study does not list this hospital.", "Tell the hub's operator.");
         if (existing is not null
             && StudyVersions.Check(
                 [.. existing.Versions.Select(received => received.Study)], study, facts.Now) is { } mismatch)
@@ -262,7 +262,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var version = study.FindVersion(job.Study)!;
         if (!version.Plan.People.Contains(job.Author) || !study.Newest.Plan.People.Contains(job.Author))
             throw CreateException(
-                JobFaults.NotInStudy, $"The study does not name {job.Author}.", "Ask one of its people.");
+                JobFaults.NotInStudy, $"The study does not list {job.Author}.", "Ask one of the study's researchers.");
         if (job.Snapshots.Length > version.Plan.Hospitals.Length)
             throw CreateSignatureException();
         var cost = _throttle.Admit(studyLog, version, job);
@@ -271,7 +271,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         if (existing is null && study.Newest.Plan.CheckName(job.Compiled) is { } reserved)
             throw new FaultException(reserved);
         if (existing is null && studyLog.FindJob(name) is not null)
-            throw CreateException(StudyFaults.JobRunsOnce, "This hospital knows another job with this name.",
+            throw CreateException(StudyFaults.JobRunsOnce, "This hospital already has a different job with this name.",
                 "Give the job another name.");
         if (StudyRules.CheckCase(name, study.Jobs.Select(entry => entry.Name), "job.name") is { } caseConflict)
             throw new FaultException(caseConflict);
@@ -279,7 +279,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             RequireCapacity(studyLog, study.Signed.Author);
         if (existing is null && study.Jobs.Count >= StudyRules.MaxJobs)
             throw CreateException(
-                JobFaults.JobBeyondStudy, $"The study has {StudyRules.MaxJobs} jobs already.", "Propose a new study.");
+                JobFaults.JobBeyondStudy, $"The study already has {StudyRules.MaxJobs} jobs.", "Propose a new study.");
         _studies.OnAdmitted([job.Compiled]);
         return new StudyEvent.JobReceived(facts.Now, name, job) { Cost = cost };
     }
@@ -294,12 +294,12 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             .Concat(jobs.Select(job => job.Signed.Compiled.Length));
         if (texts.Sum(length => (long)Math.Max(length, MinSize)) >= MaxUnapprovedCharacters)
             throw CreateException(
-                JobFaults.ApprovalPending, "Too many requests of this person have never been approved.", "");
+                JobFaults.ApprovalPending, "Too many requests from this person have never been approved.", "");
     }
 
     private static FaultException CreateSignatureException() => CreateException(JobFaults.SignerUnknown,
         "No researcher in this hospital's members file has signed the request.",
-        "If this goes on, the hub may have altered it. Tell the federation's office.");
+        "If this continues, the hub may have altered it. Tell the federation's office.");
 
     private static FaultException CreateException(FaultNumber number, string what, string fix) =>
         new(new Fault(number, what, "", fix));

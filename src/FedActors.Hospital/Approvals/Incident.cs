@@ -15,22 +15,18 @@ namespace FedActors.Hospital.Approvals;
 public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed> Failures)
 {
     private const string RiskOfSteering =
-        "Another hospital of the study can manipulate a fit to read single patients' rows from the sums. "
-        + "Your node has sent random numbers instead of its sums. "
-        + "The job goes on, and a partner can try again with more care. "
-        + "The cause can also be harmless: a column of yours may have another unit or coding "
-        + "than at the other hospitals, or the search may have overshot. "
-        + "Ask their officers whether they have this incident too. "
-        + "If you cannot explain it, refuse the job or withdraw from its study, and tell the federation's office.";
+        "Another hospital of the study can manipulate a fit to read individual patients' rows from the sums. Your node "
+        + "sent random numbers instead of its sums. The job continues, and a partner can try again more carefully. The "
+        + "cause can also be harmless: one of your columns may use a different unit or coding from that at the other "
+        + "hospitals, or the search may have overshot. Ask their officers whether they have this incident too. If you "
+        + "cannot explain it, refuse the job or withdraw from its study, and tell the federation's office.";
 
     private const string RiskOfFailure =
-        "One patient's rows can cause such a failure, and the researchers have seen that this hospital stopped. "
-        + "A job can be written to learn about a patient in this way. "
-        + "So read the study's earlier jobs too: many similar ones can be a search for her value. "
-        + "If you cannot explain the failure, refuse the job or withdraw from its study "
-        + "before you let jobs with differential privacy continue. "
-        + "Also refuse the job if its script is the cause: a running job keeps the old version, and would fail again. "
-        + "Tell its researchers why.";
+        "One patient's rows can cause such a failure, and the researchers have seen that this hospital stopped. A job "
+        + "can be written to learn about a patient in this way, so read the study's earlier jobs too: many similar "
+        + "ones can be a search for that patient's value. If you cannot explain the failure, refuse the job or "
+        + "withdraw from its study before you let jobs with differential privacy continue. Also refuse the job if its "
+        + "script is the cause: a running job keeps the old version, and would fail again. Tell its researchers why.";
 
     /// <summary>Null while the incident waits for the officer.</summary>
     public StudyEvent.IncidentAcknowledged? Acknowledgement { get; init; }

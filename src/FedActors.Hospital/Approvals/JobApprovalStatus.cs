@@ -86,14 +86,15 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         var plan = version.Plan;
         if (!plan.People.Contains(entry.Signed.Author))
             return new Fault(
-                JobFaults.NotInStudy, $"Version {plan.Version} of the study does not name {entry.Signed.Author}.",
-                "", "Ask one of its people.");
+                JobFaults.NotInStudy, $"Version {plan.Version} of the study does not list {entry.Signed.Author}.",
+                "", "Ask one of the study's researchers.");
         var hospitals = Version.Plan.Hospitals;
         var needsAll = isApproved && entry.Begun is null;
         var hasRemovedHospital = hospitals.Except(plan.Hospitals).Any();
         if (hasRemovedHospital || (needsAll && hospitals.Length < plan.Hospitals.Length))
             return new Fault(JobFaults.JobBeyondStudy,
-                $"Version {plan.Version} of the study has other hospitals than the job, which needs a new name.", "",
+                $"Version {plan.Version} of the study lists different hospitals from the job, so the job needs a new "
+                    + "name.", "",
                 "Submit it when the officers have approved the newest version.");
         var excess = StudyReader.FindExcess(plan, _job, "job");
         if (excess is not null || entry.Begun is { IsPlanned: true })
@@ -107,12 +108,13 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         if (IsPlannedIn(version))
             return null;
         if (_job.Limits.ReadsHospital && !plan.ListsHospital())
-            return "The job reads the column hospital, and is no planned run. So it needs a decision or an amendment.";
+            return "The job reads the column hospital and is not a planned run, so it needs a decision or an "
+                + "amendment.";
         // The officer learns of a custom analysis only through the jobs that the approval page shows.
         // A planned job of another revision does not count, because that page says that it will be declined.
         if (_job is { HasNoise: true, Custom: { } custom }
             && !ListPlanned(version).Any(job => job.Custom == custom && job.RevisionFault is null))
-            return $"The analysis {custom.Name} is not part of FedActors, and no approved job uses it. So the job "
+            return $"The analysis {custom.Name} is not part of FedActors, and no approved job uses it, so the job "
                 + "needs the data officer's approval.";
         if (_job.HasNoise)
             return CheckUnplannedJobs(plan);
@@ -122,7 +124,8 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
             return "This hospital has renewed its snapshot. Exploring waits until its data officer allows it again.";
         return study.CountExplored() < plan.Explore.Jobs
             ? null
-            : $"The job needs a decision or an amendment. The study has used the {plan.Explore.Jobs} jobs of explore.";
+            : $"The job needs a decision or an amendment. The study has used all {plan.Explore.Jobs} of its "
+                + "exploratory jobs.";
     }
 
     // Limits the number of unplanned jobs. The privacy budget alone does not bound leakage through a job's duration or
@@ -132,7 +135,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         var used = study.CountUnplanned();
         if (used < plan.UnplannedJobs)
             return null;
-        return "The job is no planned run. It needs the data officer's approval, or an amendment that raises "
+        return "The job is not a planned run, so it needs the data officer's approval, or an amendment that raises "
             + $"privacy.unplanned-jobs above {used}.";
     }
 

@@ -39,7 +39,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         var answer = Evaluate(job?.Hash ?? default);
         if (answer.Verdict == Verdict.Approved && job!.Begun is { } begun && begun.Plan != plan)
             return CreateRefusedVerdict(
-                job, StudyFaults.JobRunsOnce, "The job has begun with another plan. Give it another name.");
+                job, StudyFaults.JobRunsOnce, "The job started with a different plan. Give it a new name.");
         return answer;
     }
 
@@ -112,7 +112,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             : answer with
             {
                 Verdict = Verdict.Pending,
-                Reason = $"The amendment waits for the data officer. {approvedVersionNote}",
+                Reason = $"The amendment is waiting for the data officer. {approvedVersionNote}",
                 Number = JobFaults.ApprovalPending,
             };
     }
@@ -138,7 +138,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         {
             Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys =>
                 new RequestVerdict(hash, Verdict.Pending,
-                $"The study waits for the data officer, because of a new key of {FormatKeyOwners(keys)}.",
+                $"The study is waiting for the data officer because of a new key of {FormatKeyOwners(keys)}.",
                 JobFaults.ApprovalPending),
             Verdict.Approved => new RequestVerdict(hash, verdict),
             Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored =>
@@ -167,8 +167,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
                 job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
         if (study.IsOutdated(job))
             return CreateRefusedVerdict(
-                job, StudyFaults.JobRunsOnce, "The job has begun with patients that the hospital has since "
-                + "replaced. Run a planned job without differential privacy again, and give any other job a new name.");
+                job, StudyFaults.JobRunsOnce, "The job started with patients that the hospital has since replaced. Run "
+                + "a planned job without differential privacy again, and give any other job a new name.");
         if (EvaluateRestore(job, study) is { } concern)
             return concern;
         if (EvaluatePolicyFile(job) is { } unusable)
@@ -189,7 +189,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     private RequestVerdict? EvaluatePolicyFile(JobEntry job) => site.PolicyFault is null
         ? null
         : CreatePendingVerdict(
-            job, HospitalFaults.PolicyUnusable, "This hospital's policy file has a fault, so it releases nothing.");
+            job, HospitalFaults.PolicyUnusable, "This hospital's policy file has an error, so it releases nothing.");
 
     private RequestVerdict? EvaluateRevision(JobEntry job) =>
         ReadJob(job).RevisionFault is { } revisionFault
@@ -206,7 +206,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     // Otherwise a job could run the network of another study, by naming its hash.
     private RequestVerdict? EvaluateNetwork(JobEntry job) =>
         ReadJob(job).Limits.RunsNetwork && job.Signed.Terms.FindFile(AttachedFile.Network) is null
-            ? CreateRefusedVerdict(job, JobFaults.CannotRunNetwork, "The job does not bring the file of its network.")
+            ? CreateRefusedVerdict(job, JobFaults.CannotRunNetwork, "The job does not include its network file.")
             : null;
 
     private RequestVerdict? EvaluateRestore(JobEntry job, StudyEntry study)

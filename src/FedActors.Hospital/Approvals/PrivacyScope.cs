@@ -17,9 +17,9 @@ public sealed record PrivacyScope(string Scope, Digest Ledger)
     /// <summary>FA-8113 if this ledger belongs to another population; otherwise null.</summary>
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
         HospitalFaults.ScopeChanged,
-        $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}'. "
-            + "So no job with differential privacy runs.",
+        $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}', so no job with "
+            + "differential privacy runs.",
         "node.hospital.privacy.ledger",
-        "Put the former ledger back. If these really are other patients, the data officer records this with "
+        "Restore the previous ledger. If these really are different patients, the data officer records this with "
             + "'fedactors privacy new-population'.");
 }

@@ -103,7 +103,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public string DescribeEnd()
     {
         if (IsLeftOut)
-            return $"Version {Newest.Plan.Version} of the study does not name this hospital.";
+            return $"Version {Newest.Plan.Version} of the study does not list this hospital.";
         return (Newest.Plan.IsRetracted || Newest.Plan.Ends < Plan.Ends ? Newest.Plan : Plan).DescribeEnd();
     }
 

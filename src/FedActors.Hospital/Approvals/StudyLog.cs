@@ -94,8 +94,8 @@ public sealed record StudyLog
             $"This node has started from an old copy of its disk, so no earlier approval counts. {loss.Describe()}"
                 + names,
             "node.data",
-            "Put back the current policy and list of opt-outs. The data officer then approves or leaves each study "
-                + "again. See 'A virtual machine is restored' in docs/deploy/setup.md.");
+            "Restore the current policy and opt-out list. The data officer then approves or leaves each study again. "
+                + "See 'A virtual machine is restored' in docs/deploy/setup.md.");
     }
 
     /// <summary>Whether a restore has already told the officer that this head is lost.</summary>

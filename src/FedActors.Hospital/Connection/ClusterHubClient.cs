@@ -27,7 +27,8 @@ public sealed class ClusterHubClient(HubClient https, ActorSystem system, Action
     public static Fault ExplainUnlisted(HospitalId hospital, HostPort node) => new(HospitalFaults.NotInClusterList,
         $"The hub's node.hub.cluster.hospitals does not list '{hospital}', so it cannot join the cluster.", $"{node}",
         $"Ask the hub's operator to add '{hospital}' to that list, and to restart the hub's nodes one after another, "
-            + "the leader last. Or remove attachment and cluster from this hospital's node file, and restart it.");
+            + "the leader last. Alternatively, remove attachment and cluster from this hospital's node file, and "
+            + "restart it.");
 
     public async Task<IWireMessage> AskAsync(
         SessionProtocol.ISessionQuestion question, TimeSpan timeout, CancellationToken cancellationToken)

@@ -254,7 +254,7 @@ internal sealed class ConnectionMachine(
                 Reconnect();
                 break;
             default:
-                Effects.Warn("The hub's answer does not fit the question: {Answer}", answered.Reply.GetType().Name);
+                Effects.Warn("The hub's answer does not match the question: {Answer}", answered.Reply.GetType().Name);
                 ScheduleRetry(answered.Question);
                 break;
         }
@@ -358,7 +358,7 @@ internal sealed class ConnectionMachine(
         if (challenge.Hospital != hospital || challenge.Nonce != _hello!.Nonce
             || !roster().Coordinator.Verify(challenge.ComputeHash(), challenge.Signature))
             return new Fault(HospitalFaults.HubNotGenuine, "The answer does not have the hub's signature.", "",
-                "Check that hub and hospital have joined the same federation.");
+                "Check that the hub and this hospital have joined the same federation.");
         _hubTime = challenge.At is { } at ? new HubTime(at, uptime) : null;
         // A clock that is far ahead also makes the members file look expired.
         if ((CompareClocks(uptime) ?? checkExpiry()) is { } fault)
@@ -367,7 +367,7 @@ internal sealed class ConnectionMachine(
             return new Fault(JobFaults.HubNotReady,
                 $"The node that answers led the hub before another node did: term {challenge.Term}, "
                     + $"now {_leader.Term}.",
-                "", "Wait. This node will notice that another one leads.");
+                "", "No action is needed. That node will notice that it is no longer the leader.");
         return null;
     }
 
@@ -382,7 +382,7 @@ internal sealed class ConnectionMachine(
             ? new Fault(
                 HospitalFaults.ClockOff,
                     Invariant($"This machine's clock says {Now:u}, and the hub's clock says {hub:u}."), "",
-                "Set the wrong clock. The hospital then takes part again.")
+                "Correct whichever clock is wrong, and the hospital will take part again.")
             : null;
     }
 
@@ -440,7 +440,7 @@ internal sealed class ConnectionMachine(
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
                     Effects.Send(Inbox, new InboxMessage(whole.Conversation, message, whole.Bytes.Length));
                 else
-                    Effects.Warn("A message of the hub cannot be read: {Reason}", UntrustedText.Sanitize(reason));
+                    Effects.Warn("A message from the hub cannot be read: {Reason}", UntrustedText.Sanitize(reason));
                 return true;
             case SessionStep.SessionRefused refused:
                 Effects.Warn("A message in the name of the hub is refused: {Reason}", refused.Reason);

@@ -207,7 +207,7 @@ public sealed class HubClient : IHubClient
         {
             if (call.IsReplaced)
                 throw new HubException(new Fault(JobFaults.HubNotReady, "Another node has replaced this leader.",
-                    $"{call.Address}", "Do nothing. The hospital calls the new leader."));
+                    $"{call.Address}", "No action is needed. The hospital will connect to the new leader."));
             Leader.Invalidate();
             throw problem;
         }
@@ -270,7 +270,7 @@ public sealed class HubClient : IHubClient
         throw response.StatusCode switch
         {
             HttpStatusCode.Forbidden => new HubException(new Fault(HospitalFaults.HospitalNotAdmitted,
-                "The hub does not accept this hospital's certificate any more.", $"{hub}",
+                "The hub no longer accepts this hospital's certificate.", $"{hub}",
                 "Ask the federation's office whether it has revoked this hospital."), isFinal: true),
             HttpStatusCode.MisdirectedRequest => CreateNoLeaderException(),
             HttpStatusCode.NotFound or HttpStatusCode.RequestedRangeNotSatisfiable =>
@@ -279,14 +279,14 @@ public sealed class HubClient : IHubClient
                 "Ignore this error if it happens once. The round may be over."), isFinal: true),
             HttpStatusCode.InternalServerError => new HubException(new Fault(InfrastructureFaults.EndpointFailed,
                 "An unexpected error occurred at the hub (HTTP status 500).", $"{hub}",
-                "The hospital tries again. If this does not end, ask the hub's operator to read the hub's log.")),
+                "The hospital will retry. If the error persists, ask the hub's operator to read the hub's log.")),
             var status => CreateBadResponseException(hub, $"The answer has the status {(int)status}."),
         };
     }
 
     private HubException CreateNoLeaderException() => new(new Fault(JobFaults.HubNotReady,
         "No node that answers leads the hub.", string.Join(", ", _hubs),
-        "A new leader needs a moment. If this does not end, check that this machine reaches each of the hub's "
+        "A new leader needs a moment. If the error persists, check that this machine can reach each of the hub's "
             + "nodes, and ask the hub's operator."));
 
     private bool ValidateHubCertificate(X509Certificate2? certificate)
@@ -305,10 +305,10 @@ public sealed class HubClient : IHubClient
             && Certificates.ValidateIgnoringExpiry(certificate, root, Certificates.ServerUsage, now, "")
             is var fault && fault?.Number != InfrastructureFaults.CertificateUntrusted)
             return new Fault(HospitalFaults.HubNotGenuine,
-                $"The hub's certificate does not fit the members file. {fault?.What ?? "The file has another key."}",
+                $"The hub's certificate does not match the members file. {fault?.What ?? "The file has another key."}",
                 "", fault?.Number == InfrastructureFaults.CertificateNotYetValid
                     ? fault.Fix
-                    : "The hospital fetches a newer file by itself. A hub with a new key must restart.");
+                    : "The hospital fetches a newer file automatically. A hub with a new key must restart.");
         return new Fault(HospitalFaults.HubNotGenuine,
             $"Another server answers in place of the hub: its certificate is from '{certificate?.Issuer}'.", "",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
@@ -323,7 +323,7 @@ public sealed class HubClient : IHubClient
     private static HubException CreateBadResponseException(HostPort hub, string what) =>
         new(new Fault(InfrastructureFaults.HubUnreachable,
         $"The hub's answer cannot be used: {what}", $"{hub}",
-        "Check that hub and hospital run the same version of FedActors."));
+        "Check that the hub and this hospital run the same version of FedActors."));
 
     /// <summary>Explains a failed request. Null if the exception has another cause.</summary>
     private HubException? TranslateException(HostPort hub, Exception failure)
@@ -346,12 +346,13 @@ public sealed class HubClient : IHubClient
                 (int?)tunnel.StatusCode switch
                 {
                     407 or 401 => CreateException(InfrastructureFaults.ProxyLoginNeeded,
-                        $"The proxy {GetProxyAuthority(hub)} demands a login, or refuses the one it got.",
+                        $"The proxy {GetProxyAuthority(hub)} requires a login, or rejected the one provided.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
                     var status => CreateException(InfrastructureFaults.HubUnreachable,
                         $"The proxy {GetProxyAuthority(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
-                        "Check that the hub runs. Ask the proxy's administrator to allow connections to this address.",
+                        "Check that the hub is running. Ask the proxy's administrator to allow connections to this "
+                            + "address.",
                         isFinal: status == 403),
                 },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
@@ -363,22 +364,22 @@ public sealed class HubClient : IHubClient
             } http when GetProxyAuthority(hub) is { } proxy =>
                 CreateException(
                     InfrastructureFaults.HubUnreachable, $"The proxy {proxy} does not answer: {DescribeCause(http)}.",
-                    $"Check {_proxy.Setting}, and that the proxy runs."),
+                    $"Check {_proxy.Setting}, and that the proxy is running."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
                 CreateException(
-                    InfrastructureFaults.HubUnreachable, $"This machine finds no address for the name {hub.Host}.",
+                    InfrastructureFaults.HubUnreachable, $"This machine cannot resolve the name {hub.Host}.",
                     "Check the name. If only a proxy can reach the internet, set node.hospital.proxy. " + IfMoved),
             // With TLS 1.3, a client hears of a refused certificate only in this way.
             HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } =>
                 CreateException(InfrastructureFaults.HubUnreachable, "The hub ended the connection without an answer.",
-                    "If this does not end soon, the hub refuses this hospital's certificate, for example because it "
-                        + "is revoked. Ask the federation's office."),
+                    "If the error persists, the hub is refusing this hospital's certificate, for example because it is "
+                        + "revoked. Ask the federation's office."),
             HttpRequestException http => CreateException(InfrastructureFaults.HubUnreachable,
                 $"The hub does not answer: {DescribeCause(http)}.",
-                $"Check that the hub runs, and that {firewall}. {IfMoved}"),
+                $"Check that the hub is running and that {firewall}. {IfMoved}"),
             OperationCanceledException =>
-                CreateException(InfrastructureFaults.HubUnreachable, "The hub does not answer in time.",
-                $"Check that the hub runs, and that {firewall}. {IfMoved}"),
+                CreateException(InfrastructureFaults.HubUnreachable, "The hub did not respond in time.",
+                $"Check that the hub is running and that {firewall}. {IfMoved}"),
             IOException or SerializationException => CreateException(InfrastructureFaults.HubUnreachable,
                 $"The connection to the hub failed: {DescribeCause(failure)}.", $"Check that {firewall}."),
             _ => null,
@@ -388,7 +389,7 @@ public sealed class HubClient : IHubClient
         {
             if (GetProxyAuthority(hub) is { } proxyAuthority
                 && !what.Contains(proxyAuthority, StringComparison.Ordinal))
-                fix = $"The connection passes the proxy {proxyAuthority}, which can be the cause. {fix}";
+                fix = $"The connection goes through the proxy {proxyAuthority}, which may be the cause. {fix}";
             return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
         }
 

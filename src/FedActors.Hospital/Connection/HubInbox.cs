@@ -74,7 +74,7 @@ internal sealed class HubInbox : ReceiveActor
         else if (_backlog.TryAdd(incoming.Bytes))
             Route(incoming);
         else
-            _log.Warning("A message of the hub is dropped, because too many earlier ones still wait");
+            _log.Warning("A message from the hub was dropped because too many earlier ones are still queued");
         if (_backlog.TakeReceipt() is { } receipt)
             _agent.Tell(receipt);
     }

@@ -84,7 +84,7 @@ public sealed record HospitalPolicy(
         Invariant(
             $"The policy says nominal-patients = {NominalPatients}, but the data have {patients:#,0} patients. These ")
             + $"numbers differ by a factor of more than {MaxPatientsPerNominal}. {consequence}",
-        "nominal-patients", "Write a rounded number that is nearer to the truth. It is public.");
+        "nominal-patients", "Write a rounded number that is closer to the real one. This number is public.");
 
     /// <summary>The contradictions in the policy. Each fault names a key of the policy.</summary>
     public IEnumerable<Fault> FindFaults()
@@ -97,16 +97,16 @@ public sealed record HospitalPolicy(
                 "delta-per-job", "A job may spend more than all jobs together.", "delta-lifetime");
         if (Lifetime.Delta * NominalPatients > 0.1)
             yield return new Fault(PrivacyFaults.DeltaOutOfRange,
-                $"delta-lifetime = {NumberText.Of(Lifetime.Delta)} is too much for {NominalPatients} patients: "
-                    + "one could be published whole.",
+                $"delta-lifetime = {NumberText.Of(Lifetime.Delta)} is too high for {NominalPatients} patients: one "
+                    + "patient's entire record could be published.",
                 "delta-lifetime",
-                $"Give at most a tenth of one over nominal-patients: {NumberText.Of(0.1 / NominalPatients)}.");
+                $"Use at most 0.1 / nominal-patients: {NumberText.Of(0.1 / NominalPatients)}.");
         if (Modes.Contains(PrivacyMode.PatientDistributed) && AssumedColluders >= MinimumSurvivors)
             yield return Contradiction(
-                "assumed-colluders", "So many colluders could remove all noise.", "minimum-survivors - 1");
+                "assumed-colluders", "That many colluders could remove all the noise.", "minimum-survivors - 1");
         if (Updates?.MaximumAccess == AccessLevel.Private && Modes.IsEmpty)
             yield return new Fault(HospitalFaults.PolicyContradicts,
-                "The access level private needs noise, but no mode with differential privacy is allowed. So every job "
+                "The access level private needs noise, but no mode with differential privacy is allowed, so every job "
                     + "is refused.",
                 "modes", "Allow a mode, for example [patient-local].");
     }

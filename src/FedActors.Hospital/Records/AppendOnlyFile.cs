@@ -195,7 +195,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {
-            throw new InvalidDataException($"Entry {previous.Entries + 1} is of another version.");
+            throw new InvalidDataException($"Entry {previous.Entries + 1} is from a different version.");
         }
     }
 

@@ -61,7 +61,7 @@ public sealed class FileStore(string data)
             if (stream.Length != file.Bytes || new Digest(await SHA256.HashDataAsync(stream)) != file.Sha256)
             {
                 stream.SetLength(0);
-                throw new IOException("The bytes do not have the size and the SHA-256 that the job names.");
+                throw new IOException("The data do not match the size and SHA-256 that the job specifies.");
             }
         }
         File.Move(draft, Locate(study, file), overwrite: true);

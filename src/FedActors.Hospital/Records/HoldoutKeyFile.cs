@@ -47,7 +47,7 @@ public static class HoldoutKeyFile
         {
             throw new FaultException(new Fault(HospitalFaults.HoldoutKeyMissing,
                 "The hospital's holdout key cannot be read.",
-                path, "Check that the user that runs the node may read the file."));
+                path, "Check that the user that runs the node can read the file."));
         }
         throw new FaultException(new Fault(HospitalFaults.HoldoutKeyMissing,
             "The file does not hold a holdout key.", path, "Restore the file from the backup of the ledger."));

@@ -116,7 +116,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         {
             throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable,
                 $"The files of a job cannot be used: {e.Message.TrimEnd('.')}.", folder,
-                "Free some disk space, and check that this user may use the node's data folder."));
+                "Free up disk space, and check that this user can access the node's data folder."));
         }
         finally
         {

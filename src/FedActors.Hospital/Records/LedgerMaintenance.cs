@@ -16,7 +16,7 @@ public sealed class LedgerMaintenance(string path)
     // The ledger's format is fixed. So the account follows the operator's name in the same field.
     private const char BeforeAccount = '\n';
 
-    private const string GiveNewFile = "Give the path of a new file in a folder that this user may write.";
+    private const string GiveNewFile = "Specify a new file in a folder that this user can write to.";
 
     /// <summary>Writes a new holdout key into this file.</summary>
     /// <exception cref="FaultException">FA-3001: the file exists, or cannot be written.</exception>
@@ -106,12 +106,12 @@ public sealed class LedgerMaintenance(string path)
             throw new FaultException(new Fault(InputFaults.Usage,
                 $"The reconciliation in record {ledger.ReconciledAt} covers all earlier heads, so this head would add "
                     + "nothing.", "--witness",
-                "If that reconciliation charged too little, give the missing amount as --epsilon and --delta."));
+                "If that reconciliation charged too little, pass the missing amount as --epsilon and --delta."));
         if (correction is { Witness: null, SharedUpTo: null })
             throw new FaultException(new Fault(InputFaults.Usage,
                 "The ledger is intact and no witness contradicts it, so there is nothing to reconcile.",
-                path, "If you know that a charge is missing, give --witness, or --epsilon and --delta. After a "
-                    + "restore, give --shared-up-to with the number that 'fedactors restore' has printed."));
+                path, "If you know that a charge is missing, pass --witness, or --epsilon and --delta. After a "
+                    + "restore, pass --shared-up-to with the number that 'fedactors restore' printed."));
     }
 
     // The content of the damaged part is unknown. Only a person may decide to charge nothing for it.
@@ -123,14 +123,14 @@ public sealed class LedgerMaintenance(string path)
         if (correction.Witness is not { } witness)
             throw new FaultException(new Fault(PrivacyFaults.LedgerDamaged,
                 $"{damage.What} The amount that is missing is unknown.", path,
-                "Give --witness with the newest head that the hub or another hospital knows. Or give --epsilon and "
+                "Pass --witness with the newest head that the hub or another hospital knows, or pass --epsilon and "
                     + "--delta with the largest amount that may be missing."));
         var last = Try(() => contents.LastRecordIn(path));
         if (witness.Sequence < last)
             throw new FaultException(new Fault(PrivacyFaults.LedgerDamaged,
                 $"The damaged file reaches record {last}, but the head is of record {witness.Sequence}. "
                     + "The amount that the later records spent is unknown.", path,
-                "Give a newer head. Or add --epsilon and --delta with the largest amount that may be missing."));
+                "Pass a newer head, or add --epsilon and --delta with the largest amount that may be missing."));
     }
 
     private T Try<T>(Func<T> use)

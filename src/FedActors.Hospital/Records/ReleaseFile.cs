@@ -157,11 +157,11 @@ public sealed class ReleaseFile : IReleaseRecord, IHashChain
     private bool HasNodeRun() => File.Exists(Path.Combine(_folder, "state.db"));
 
     private FaultException Damaged(string what) => new(new Fault(
-        HospitalFaults.ReleaseRecordDamaged, $"The release record is damaged. {what}", LinesPath,
-        "Tell the data officer, and compare the record with a backup. To begin a new record, move releases.jsonl and "
+        HospitalFaults.ReleaseRecordDamaged, $"The disclosure log is damaged. {what}", LinesPath,
+        "Tell the data officer, and compare the log with a backup. To start a new log, move releases.jsonl and "
             + "releases.head to an archive. The officer must then approve each study again."));
 
     private FaultException Unavailable(string verb, Exception cause) => new(new Fault(
-        HospitalFaults.ReleaseNotRecorded, $"The release record cannot be {verb}: {cause.Message.TrimEnd('.')}.",
-        LinesPath, "Free some disk space, and check that this user may use the node's data folder."));
+        HospitalFaults.ReleaseNotRecorded, $"The disclosure log cannot be {verb}: {cause.Message.TrimEnd('.')}.",
+        LinesPath, "Free up disk space, and check that this user can access the node's data folder."));
 }

@@ -125,7 +125,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         {
             throw new FaultException(new Fault(HospitalFaults.StudyLogUnusable,
                 $"The decision cannot be written: {e.Message.TrimEnd('.')}.", _folder,
-                "Run the command as the user that runs the node. Check the free space on this disk."));
+                "Run the command as the user that runs the node, and check the free space on this disk."));
         }
     }
 
@@ -149,7 +149,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         try
         {
             if (HasEventFiles())
-                return CreateFault("It is of an earlier version.", "Use the version that wrote it.");
+                return CreateFault("It is from an earlier version.", "Use the version that wrote it.");
             _file.Read(_head, Apply);
             return null;
         }
@@ -164,7 +164,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         }
         catch (Exception e) when (e is IOException or InvalidOperationException or ArgumentException or FormatException)
         {
-            return CreateDamageFault("A file is damaged, or of another version.");
+            return CreateDamageFault("A file is damaged, or from a different version.");
         }
     }
 

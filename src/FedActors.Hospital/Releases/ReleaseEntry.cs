@@ -108,8 +108,8 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Round = id.Round,
             Attempt = id.Attempt,
             Partners = [.. hospitals.Select(hospital => $"{hospital}")],
-            Note = $"{SumFaults.SecaggBadSum.Code()}: The hub has sent a false sum for aggregation {id.Round}. "
-                + "The hospital has not used it. Tell the federation's office.",
+            Note = $"{SumFaults.SecaggBadSum.Code()}: The hub sent a false sum for aggregation {id.Round}, which the "
+                + "hospital did not use. Tell the federation's office.",
         };
 
     /// <summary>The entry for a deleted snapshot.</summary>
@@ -123,7 +123,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
         {
             Note = string.Create(CultureInfo.InvariantCulture,
                 $"The node was restored from its backup of {backupAt.UtcDateTime:yyyy-MM-dd HH:mm} UTC. ")
-                + "What left the hospital after that backup is missing in this record.",
+                + "Anything that left the hospital after that backup is missing from this log.",
         };
 
     /// <summary>The entry that follows those of an old copy of the disk.</summary>

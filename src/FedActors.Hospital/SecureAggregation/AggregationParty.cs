@@ -147,7 +147,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
             case AggregationRequest.Repeat:
                 throw new RoundRefusedException(
                     DropReason.NeedsKeys, SumFaults.SecaggSecretsLost,
-                    "The hospital does not have its answer any more.");
+                    "The hospital no longer has its answer.");
             case AggregationRequest.Decline decline:
                 EndAttempt(decline.Id);
                 var refusal = decline.IsSealed ? EncryptReason(decline, context) : decline.Refusal;
@@ -229,7 +229,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
         if (last is { IsFull: true })
             throw new RoundRefusedException(DropReason.Refused, HospitalFaults.TooManyAttempts,
                 $"The hub has repeated its questions so often that the job has {last.Entries} entries in this "
-                    + "hospital's release record.");
+                    + "hospital's disclosure log.");
     }
 
     private void SignResult(Question question, JobHistory history, SecretKey key, AggregationContext context)

@@ -53,7 +53,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
                 $"The hub's job is not the job that {context.SignedJob.Author} signed.");
         if (History is not null && request.NominalPatients != _nominalPatients)
             throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
-                "The job has begun with another plan. Give it another name.");
+                "The job started with a different plan. Give it a new name.");
         if (context.Site.Studies?.FindObstacle(context.SignedJob.Compiled) is { } obstacle)
             throw new RoundRefusedException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
         _nominalPatients = request.NominalPatients;
@@ -80,7 +80,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
             && StoredResult.Read(context.JobName, context) is not null;
         if (_hasLastResult.Value)
             throw new RoundRefusedException(DropReason.NotApproved, StudyFaults.JobRunsOnce,
-                "The hospital has signed a result of this job. To go on, submit a new job with start-from.");
+                "The hospital has signed a result of this job. To continue, submit a new job with start-from.");
         if (_isClosed)
             throw new RoundRefusedException(DropReason.Refused, StudyFaults.JobRunsOnce,
                 "The hub has closed this job, and its author has not submitted it again since.");
@@ -263,7 +263,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
         var refusal = RoundRefusal.Of(
             DropReason.Rejected, SumFaults.SecaggBadSum,
-            $"The sum of aggregation {id.Round} has failed the hospital's check.");
+            $"The sum of aggregation {id.Round} failed the hospital's check.");
         return new RoundRefusedException(refusal with { Subject = id.Round });
     }
 }

@@ -46,7 +46,7 @@ internal static class OfferRules
                 "The offer invites hospitals that are not in the study.");
         if (job.NeedsAll && offer.Invited.Length < study.Length)
             return RoundRefusal.Of(DropReason.NotApproved, JobFaults.SameHospitalsOnly,
-                "Every sum of this job must hold all hospitals of the study.");
+                "Every sum of this job must include all hospitals of the study.");
         if (job.HasFixedHospitals && (offer.IsGuarded || offer.Invited.Length < offer.Participants.Length))
             return Weak("The job allows no dropouts.");
         return null;

@@ -166,7 +166,7 @@ internal static class ResultSigner
             context.JobName, JobFileKind.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
         (result with { Answers = [answer.ToBytes()] }).Write(context.JobName, context);
         context.Site.StoreResult(context.JobName, outcome);
-        context.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Release record: link {Link}",
+        context.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Disclosure log: link {Link}",
             context.Hospital, context.JobName, ResultAnswer.Describe(answer.Verdict), answer.Link);
         return answer;
     }
@@ -187,10 +187,10 @@ internal static class ResultSigner
                 return true;
             });
             context.Effects.Warn(
-                LogEvents.Approval + " The result of job {Job} waits for the data officer", context.JobName);
+                LogEvents.Approval + " The result of job {Job} is waiting for the data officer", context.JobName);
         }
         throw new RoundRefusedException(
-            DropReason.Held, SumFaults.ResultHeld, "The result waits for the data officer.");
+            DropReason.Held, SumFaults.ResultHeld, "The result is waiting for the data officer.");
     }
 
     private static ResultAnswer? FindLocalAnswer(StoredResult stored, AggregationContext context) =>
@@ -199,7 +199,7 @@ internal static class ResultSigner
     private static ResultAnswer Disagree(ResultClaim claim, string difference, AggregationContext context)
     {
         context.Effects.Error(
-            "{Number}: {Hospital} computed another result of job {Job} than the hub has offered. {Detail}",
+            "{Number}: {Hospital} computed a result for job {Job} that differs from the one the hub offered. {Detail}",
             StudyFaults.ResultDisputed.Code(), context.Hospital, context.JobName, difference);
         return Sign(claim, ResultVerdict.Differs, difference, context);
     }

@@ -61,7 +61,7 @@ internal sealed class StartWeights(long nominalPatients, AggregationContext cont
         var asSigned = Open(JobStart.None, checksHospitals: false);
         if (asSigned.WarmStart!.Inherit(earlier.Result) is not { } inherited)
             throw Refuse(new Fault(JobFaults.NoModelToStartFrom,
-                $"Job '{Terms.EarlierJob}' has no model, or one with other layers or other inputs.",
+                $"Job '{Terms.EarlierJob}' has no model, or one with different layers or inputs.",
                 "job.start-from",
                 "Both jobs need the same model, target and inputs."));
         var run = Open(new JobStart(asSigned.Model is null ? null : earlier.Parameters, inherited, nominalPatients));

@@ -80,7 +80,7 @@ internal sealed class WarmStartResult
         if (stored is null || !HasEnoughSignatures(stored, weights.Span, terms.StartFrom!, context))
             throw new RoundRefusedException(DropReason.Refused, SumFaults.SecaggStartUnknown,
                 $"This hospital has no released result of job '{terms.EarlierJob}', and no other hospital has sent it "
-                + "with enough signatures. A hospital that has it may be away or suspended.");
+                + "with enough signatures. A hospital that has it may be offline or suspended.");
         context.Write(terms.EarlierJob!, JobFileKind.Model, weights);
         stored.ToImport().Write(terms.EarlierJob!, context);
     }

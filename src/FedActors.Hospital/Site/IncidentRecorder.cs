@@ -108,7 +108,7 @@ public sealed class IncidentRecorder(
         catch (FaultException e)
         {
             log(new Effect.Log(
-                Severity.Error, "No job with differential privacy runs until this is mended: {Fault}", [e.Faults[0]]));
+                Severity.Error, "No job with differential privacy runs until this is fixed: {Fault}", [e.Faults[0]]));
         }
     }
 

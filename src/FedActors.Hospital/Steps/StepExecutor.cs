@@ -87,7 +87,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
 
     private static readonly Fault GpuTooLate = new(HospitalFaults.GpuTooLate,
         "The hospital's GPU was not free until half of the round's deadline had passed. No privacy budget was spent.",
-        "job.participation.deadline", "Raise the deadline, or wait until the other jobs on that GPU have ended.");
+        "job.participation.deadline", "Increase the deadline, or wait until the other jobs on that GPU have ended.");
 
     private readonly HashSet<string> _loggedNotes = [];                         // logged for the open job
     private PatientGate? _gate;
@@ -386,7 +386,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 InternalFaults.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
         else if (IsVerbose)
             Log(Severity.Info,
-                "{Number}: the training of {Hospital} for {RoundId} gave NaN or infinity. Check its inputs' units",
+                "{Number}: the training of {Hospital} for {RoundId} produced NaN or infinity. Check its inputs' units",
                 JobFaults.NotFinite.Code(), site.Hospital, id);
     }
 
@@ -402,7 +402,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         var place = UnexpectedError.Locate(failure);
         if (_loggedNotes.Add(place))
             Log(Severity.Warning, "Some patients of {Hospital} add nothing to {RoundId}, because their computation "
-                + "has failed: {Place}", site.Hospital, id, place);
+                + "failed: {Place}", site.Hospital, id, place);
     }
 
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,

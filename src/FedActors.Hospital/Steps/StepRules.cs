@@ -26,7 +26,7 @@ internal static class StepRules
         var cap = round.Run.Limits.NoiseWeightCap ?? round.Step.WeightCap;
         if (policy is not null && PolicyRules.CheckWeight(policy, cap).Refusal is not null)
             return RoundRefusal.Of(DropReason.WeightAboveCap, InputFaults.ValueOutOfRange,
-                $"Its nominal-patients = {policy.NominalPatients} are more than the job's weight-cap = {cap} allows.");
+                $"Its nominal-patients = {policy.NominalPatients} is more than the job's weight-cap = {cap} allows.");
         if (round.Step.FindFault() is { } fault)
             return RoundRefusal.Of(DropReason.Refused, fault.Number, fault.What);
         return null;

@@ -67,7 +67,7 @@ internal static class AuditCommands
         var owner = request.Job is null ? "hub" : "job";
         return new FaultException(new Fault(
             HubFaults.JournalAltered, what, request.Link!,
-            $"Either the journal was altered after the link was printed, or the link belongs to another {owner}. "
+            $"Either the journal was altered after the link was printed, or the link belongs to a different {owner}. "
                 + "Compare the journal with a backup."));
     }
 

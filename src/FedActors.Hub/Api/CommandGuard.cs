@@ -108,7 +108,7 @@ public static class CommandGuard
             var problem = hub.Storage();
             throw new FaultException(new Fault(JobFaults.HubNotReady,
                 $"The hub does not answer. {problem?.What ?? "Its database cannot be used."}", "node.storage",
-                problem?.Fix ?? "Check that the database runs and has free space. Then try again."));
+                problem?.Fix ?? "Check that the database is running and has free space, then try again."));
         }
     }
 

@@ -25,7 +25,7 @@ public static class JobResults
         var job = await hub.GetJobAsync(name, cancellationToken);
         if (await hub.FindResultAsync(job, cancellationToken) is not { Model: { Length: > 0 } model })
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
-                $"Job '{job.Name}' has released no model.", name, "'job export' gives its result."));
+                $"Job '{job.Name}' has released no model.", name, "Use 'job export' to get its result."));
         // A small model stays in the journal, but it is useless without its network.
         var hasNetwork = job.Signed.Terms.FindFile(AttachedFile.Network) is not null;
         if (job.Scheduled.IsModelDeleted && (model.IsLarge || hasNetwork))
@@ -108,11 +108,11 @@ public static class JobResults
         if (!job.Stage.IsOver() && !job.Scheduled.WantsNewestModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted, $"Job '{name}' has not ended.", name,
                 hasModel && !job.HidesRounds
-                    ? "Wait for its end. To get its newest model now, run 'job abort' first."
-                    : "Wait for its end."));
+                    ? "Wait for it to finish. To get its newest model now, run 'job abort' first."
+                    : "Wait for it to finish."));
         if (!hasModel)
             throw new FaultException(new Fault(HubFaults.NothingCommitted,
-                $"Job '{name}' has ended before it had a result.", name, "'job show' says why."));
+                $"Job '{name}' ended without a result.", name, "Run 'job show' to see why."));
         if (job.Scheduled.IsModelDeleted)
             throw CreateModelDeletedException(name, "To train it again, propose a new study.");
 

@@ -47,7 +47,7 @@ internal static class MemberCommands
             text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var day))
             return day;
         throw new FaultException(new Fault(
-            InputFaults.Usage, $"'{UntrustedText.Sanitize(text)}' is not a day.", "--since",
+            InputFaults.Usage, $"'{UntrustedText.Sanitize(text)}' is not a valid date.", "--since",
             "Write, for example, 2027-01-31."));
     }
 

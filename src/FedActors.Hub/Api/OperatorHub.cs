@@ -223,10 +223,10 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
             return found;
         var jobNames = string.Join(", ", jobs.Select(job => job.Name));
         var fix = jobs.IsEmpty
-            ? "A researcher submits jobs with 'job run'. She sees only the jobs of her own studies."
+            ? "Researchers submit jobs with 'job run', and see only the jobs of their own studies."
             : $"The jobs are: {jobNames}.";
         throw new FaultException(new Fault(JobFaults.UnknownJob,
-            name is null ? "There is no job." : $"There is no job named '{name}'.", "", fix));
+            name is null ? "There are no jobs." : $"There is no job named '{name}'.", "", fix));
     }
 
     private static SchedulerProtocol.JobView? FindDefaultJob(ImmutableArray<SchedulerProtocol.JobView> jobs) =>
@@ -285,7 +285,7 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
                 FileFaults.BlobDamaged, $"The stored part {missing.Name} of a result is missing or damaged.",
                 "", "Restore the hub's database from a backup.")),
             BlobProtocol.BlobFailed failed => throw new FaultException(new Fault(FileFaults.JournalFailed,
-                $"The hub's database has failed: {failed.Reason}", "", "Check that it runs and has free space.")),
+                $"The hub's database failed: {failed.Reason}", "", "Check that it is running and has free space.")),
             SchedulerProtocol.CommandRefused refused => throw new FaultException(refused.Faults),
             T wanted => wanted,
             _ => throw new InvalidOperationException($"The scheduler answered a {answer.GetType().Name}."),
@@ -306,11 +306,11 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private Fault CreateNotLeadingFault() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
         ? new Fault(InfrastructureFaults.NodeNotLeading,
             $"This node does not lead the hub. The leader is {leader.Address}.", "",
-            "Add --identity, and the command finds the leader by itself. "
-                + "Or run it on the leader's machine, or connect to that with "
-                + $"'ssh -L 7072:127.0.0.1:PORT {leader.Host}'. PORT is the leader's management port.")
+            "Add --identity to find the leader automatically. Alternatively, run the command on the leader's machine, "
+                + $"or connect to it with 'ssh -L 7072:127.0.0.1:PORT {leader.Host}', where PORT is the leader's "
+                + "management port.")
         : new Fault(InfrastructureFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
-            "Try again in a moment. A majority of the hub's nodes must run. 'cluster show' lists them.");
+            "Try again in a moment. A majority of the hub's nodes must be running. 'cluster show' lists them.");
 
     // Two commands may write these values at the same time. Either value is correct.
     private sealed class LastContact

@@ -96,14 +96,14 @@ internal static class RoundReport
         if (storage is not null)
             return $"Job {name} is waiting. {storage.What} {storage.Fix}";
         if (job is { Stage: JobStage.Running, HidesRounds: true })
-            return $"Job {name} runs, or waits for its release. {RoundText.UnderReview}";
+            return $"Job {name} is running or awaiting release. {RoundText.UnderReview}";
         if (job.Stage == JobStage.Running)
             return $"Job {name} is running.";
         if (DescribeMissingHospitals(view, job) is { } shortage)
             return shortage;
         if (job.Scheduled.Reason.Length > 0)
             return $"Job {name} is waiting. {job.Scheduled.Reason}";
-        return $"Job {name} begins soon. If its inputs need statistics, the hospitals count their patients first.";
+        return $"Job {name} will start soon. If its inputs need statistics, the hospitals count their patients first.";
     }
 
     /// <summary>Whether nothing holds the job up. It still has no open round while it prepares the next one, and while
@@ -130,8 +130,7 @@ internal static class RoundReport
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(hospital => hospital.Suspended is not null)
                 .Select(hospitalView => hospitalView.Hospital)];
-        return $"Job {job.Name} waits for hospitals: {attached} are attached, but it needs "
-            + $"{minimum}{required}."
+        return $"Job {job.Name} is waiting for hospitals: {attached} are attached, but it needs {minimum}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Offline: {JoinNames(others)}" : "");
     }

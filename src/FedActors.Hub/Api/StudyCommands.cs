@@ -108,7 +108,8 @@ internal static class StudyCommands
         var dictionary = DictionaryFile.Write(commonVersion.Columns);
         var notes =
             others.Select(other => UntrustedText.Sanitize($"At {string.Join(", ", other.Hospitals)}, these columns are "
-            + $"missing or declared otherwise: {string.Join(", ", ListDifferences(commonVersion, other))}.")).ToList();
+            + "missing or declared differently: "
+            + $"{string.Join(", ", ListDifferences(commonVersion, other))}.")).ToList();
         return new DatasetDetails(
             request.Name, Replies.ListNames(commonVersion.Hospitals), dictionary, commonVersion.Columns,
             commonVersion.Signature,

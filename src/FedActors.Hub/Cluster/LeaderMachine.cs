@@ -124,7 +124,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
                 OnClaimed(claimed.Term);
                 break;
             case NotClaimed failed:
-                Effects.Warn("This node cannot claim the lead of the hub: {Reason}", failed.Reason);
+                Effects.Warn("This node cannot claim leadership of the hub: {Reason}", failed.Reason);
                 Effects.StartTimer(new ClaimAgain(), ClaimRetryDelay);
                 BecomeIdle();
                 break;

@@ -428,7 +428,7 @@ internal sealed class CoordinatorMachine : StateMachine
                     [.. agreed.Dropped.Where(drop => drop.Reason == DropReason.Rejected)];
                 var names = string.Join(", ", rejecting.Select(drop => drop.Hospital));
                 var reason =
-                    $"The sum has failed the check of {names}. The hub's copy or a hospital's vector was wrong.";
+                    $"The sum failed the check of {names}. The hub's copy or a hospital's vector was wrong.";
                 OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
                     _state.Rounds[^1].Record.Id, SumFaults.SecaggBadSum, reason, rejecting));
                 break;

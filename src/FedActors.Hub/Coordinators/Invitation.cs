@@ -54,9 +54,8 @@ internal abstract record Invitation
         if (NameAbsent(study, absence) is not { Length: > 0 } absent)
             return new Complete(study);
         return new Blocked(JobFaults.SameHospitalsOnly,
-            $"{JobFaults.SameHospitalsOnly.Code()}: Without differential privacy, every sum must hold all hospitals of "
-                + "the study. "
-                + $"Absent: {absent}.");
+            $"{JobFaults.SameHospitalsOnly.Code()}: Without differential privacy, every sum must include all hospitals "
+                + $"of the study. Absent: {absent}.");
     }
 
     /// <summary>

@@ -14,8 +14,8 @@ internal static class JobFailurePolicy
 {
     /// <summary>The fix for a fault whose cause lies outside the job.</summary>
     public const string ResubmitAdvice =
-        "What was committed stays. When the cause is gone, submit the same job file again: the "
-        + "job goes on from the last committed aggregation.";
+        "Committed aggregations are kept. Once the cause is fixed, submit the same job file again to continue from the "
+        + "last one.";
 
     private const int MaxNamesShown = 5;
 
@@ -109,9 +109,9 @@ internal static class JobFailurePolicy
                 "The job cannot continue, and its epsilon stays spent. Submit it under another name, with a higher "
                 + "job.privacy.spare. If the study has too little budget left for that, amend the study first.",
             DropReason.PrivacyRefused =>
-                "The policy and the ledger of each hospital decide, not the hub. Ask the data officers of these "
-                + "hospitals. When they have changed the policy, submit the same file again. "
-                + "If a limit is the cause, ask for less in a job of another name.",
+                "Each hospital's policy and ledger decide this, not the hub. Ask these hospitals' data officers and, "
+                + "once they have changed the policy, submit the same file again. If a limit is the cause, ask for "
+                + "less in a job with a new name.",
             DropReason.NotApproved => JobApprovals.WithoutThem,
             DropReason.WeightAboveCap => "Submit the job under another name, with secure-aggregation { ring-bits = 64, "
                 + "weight-cap = N }. N is at least the nominal-patients of the largest hospital.",

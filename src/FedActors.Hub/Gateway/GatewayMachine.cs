@@ -207,7 +207,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
     {
         if (!identity.Roster.Contains(hello.Hospital))
         {
-            Log(_nonMemberLogLimit, Severity.Warning, "'{Hospital}' connects, but is not a member of the federation",
+            Log(_nonMemberLogLimit, Severity.Warning, "'{Hospital}' connected, but is not a member of the federation",
                 hello.Hospital);
             return;
         }
@@ -469,7 +469,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             if (!_mailboxes.Remove(hospital, out var mailbox))
                 continue;
             Effects.Warn(
-                "{Hospital} is not a member any more, or has another key. The hub ends its connections", hospital);
+                "{Hospital} is no longer a member or has a different key. The hub ends its connections", hospital);
             Reply(mailbox, new SessionProtocol.Broken(mailbox.Endpoint?.Session ?? default));
             Effects.Add(new CloseHospitalFiles(hospital));
         }

@@ -42,7 +42,7 @@ internal class HospitalPresence(Func<ImmutableArray<HospitalId>> members, TimeSp
     public string? ExplainAbsence(HospitalId hospital)
     {
         if (!HospitalSet.Contains(Members, hospital))
-            return "no member any more";
+            return "no longer a member";
         if (Suspended.Contains(hospital))
             return "suspended";
         if (!_heard.TryGetValue(hospital, out var last) || last.IsLost || clock.GetUtcNow() - last.At > timeout)

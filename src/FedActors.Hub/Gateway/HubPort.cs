@@ -222,7 +222,7 @@ public sealed class HubPort : IAsyncDisposable
         var peer = new Peer(Certificates.GetName(certificate), Certificates.GetPublicKey(certificate), certificate);
         if (UsesHttp2(connection) && FindRole(peer) is null or Role.Hub or Role.Hospital)
         {
-            Abort(connection, $"{peer.Name} is no person, and must use HTTP/1.1");
+            Abort(connection, $"{peer.Name} is not a person and must use HTTP/1.1");
             return;
         }
         using var slot = _authenticatedLimit.Enter(peer.Key, () =>
@@ -249,7 +249,7 @@ public sealed class HubPort : IAsyncDisposable
         void EndIfRevoked()
         {
             if (_identity.Members.IsRevoked(peer.Key))
-                Abort(connection, $"{peer.Name} is not a member any more");
+                Abort(connection, $"{peer.Name} is no longer a member");
         }
     }
 
@@ -479,7 +479,7 @@ public sealed class HubPort : IAsyncDisposable
         for (var next = (int)from; next < file.Length;)
         {
             if (FindRole(member) is null)
-                throw new IOException("The hospital is not a member any more.");
+                throw new IOException("The hospital is no longer a member.");
             var length = Math.Min(ChunkBytes, file.Length - next);
             file.Span.Slice(next, length).CopyTo(response.BodyWriter.GetSpan(length));
             response.BodyWriter.Advance(length);

@@ -97,7 +97,8 @@ internal sealed class DropoutRecovery(
             GuardedAttempt.ComputeConsistencyHash(deals[0].View, [.. deals.Select(deal => deal.Hospital)], _survivors);
         if (roster.KeyOf(consistency.Hospital)?.Verify(sets, consistency.Signature) != true)
         {
-            pending.Drop(consistency.Hospital, SumFaults.SecaggBadSignature, "It has not signed the survivors.");
+            pending.Drop(consistency.Hospital, SumFaults.SecaggBadSignature,
+                "It has not signed the list of survivors.");
             return;
         }
 
@@ -124,7 +125,7 @@ internal sealed class DropoutRecovery(
     {
         if (response.Shares.Length != deals.Length
             || response.Shares.Any(share => share.Length != ShamirSecretSharing.Size))
-            pending.Drop(response.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
+            pending.Drop(response.Hospital, SumFaults.SecaggMalformed, "Its shares have the wrong number or length.");
         else if (pending.Take(response.Hospital))
             _responses[response.Hospital] = response;
     }

@@ -251,7 +251,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void Take(Deal deal)
     {
         if (!IsWellFormed(deal))
-            _pending.Drop(deal.Hospital, SumFaults.SecaggMalformed, "Its shares have a wrong number or length.");
+            _pending.Drop(deal.Hospital, SumFaults.SecaggMalformed, "Its shares have the wrong number or length.");
         else if (_pending.Take(deal.Hospital))
             _deals.Add(deal.View, deal.Hospital, deal);
     }
@@ -433,7 +433,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         var hospitals = group?.Hospitals ?? [];
         foreach (var other in answers.Hospitals.Except(hospitals))
             _pending.Drop(
-                other, SumFaults.SecaggViewMismatch, "It has another state or plan than most other hospitals.");
+                other, SumFaults.SecaggViewMismatch, "Its state or plan differs from that of most other hospitals.");
         if (CanMakeSum(hospitals))
             return group;
         FailBelowQuorum(hospitals);

@@ -30,7 +30,7 @@ internal static class JobAdmission
             throw new FaultException(new Fault(JobFaults.UnknownHospital, $"There is no hospital '{unknownHospital}'.",
                 "study.hospitals", $"The hospitals are: {string.Join(", ", roster.Hospitals)}."));
         if (hub.HospitalsUseMasks && plan.Hospitals.Length > Thresholds.MaxHospitals)
-            throw new FaultException(StudyRules.OutOfRange("hospitals", $"Name at most {Thresholds.MaxHospitals}."));
+            throw new FaultException(StudyRules.OutOfRange("hospitals", $"List at most {Thresholds.MaxHospitals}."));
         if (plan.People.FirstOrDefault(name => roster.FindPerson(name)?.Role != Role.Researcher) is { } person)
             throw new FaultException(new Fault(JobFaults.SignerUnknown, $"There is no researcher '{person}'.",
                 "study.people", "'fedactors members list' shows the researchers."));
@@ -86,13 +86,13 @@ internal static class JobAdmission
     {
         if (earlier is null)
             return new Fault(JobFaults.NoModelToStartFrom, $"This hub has no job '{name}' to start from.",
-                "job.start-from", "'fedactors job list' shows the jobs. Both jobs need the same study.");
+                "job.start-from", "'fedactors job list' shows the jobs. Both jobs must belong to the same study.");
         if (earlier.Stage is JobStage.Aborted or JobStage.Failed && earlier.Signed.Outline.HasNoise)
-            return new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' has ended before it was done.",
-                "job.start-from", $"Submit '{name}' again, so that it goes on to its end. Then submit this job.");
+            return new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' ended before completing.",
+                "job.start-from", $"Submit '{name}' again, so that it runs to completion, then submit this job.");
         if (earlier.Stage.IsOver() && earlier.Signers.IsEmpty)
             return new Fault(
-                JobFaults.NoModelToStartFrom, $"Job '{name}' has ended before it was done.", "job.start-from",
+                JobFaults.NoModelToStartFrom, $"Job '{name}' ended before completing.", "job.start-from",
                 $"To start from its newest model, run 'fedactors job export {name}' first. Then submit this job.");
         return null;
     }
@@ -121,12 +121,12 @@ internal static class JobAdmission
 
     private static FaultException CreateSignatureException(string author) => new(new Fault(
         JobFaults.SignerUnknown, $"The signature is not that of a researcher '{UntrustedText.Sanitize(author)}'.", "",
-        "Only a researcher who is a member now can sign. Use that person's identity."));
+        "Only a researcher who is currently a member can sign. Use that person's identity."));
 
     private static void ThrowIfEnded(StudyPlan study, DateTimeOffset now)
     {
         if (study.HasEnded(now))
             throw new FaultException(new Fault(StudyFaults.StudyEnded, study.DescribeEnd(), "study.ends",
-                "Propose a new study. 'fedactors job export' still gives the finished results."));
+                "Propose a new study. 'fedactors job export' still exports the finished results."));
     }
 }

@@ -76,20 +76,21 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var reasons = lostHospitals.Order()
             .GroupBy(id => approvals.Answers.GetValueOrDefault(id)?.Reason ?? "It is revoked.",
             (reason, hospitals) => $"{string.Join(", ", hospitals)}: {reason}");
-        var rule = Job.Signed.NeedsAll ? "Every sum without differential privacy must hold all hospitals of the study."
+        var rule = Job.Signed.NeedsAll ? "Every sum without differential privacy must include all hospitals of the "
+            + "study."
             : "The job needs them.";
         var number = approvals.Refusing.Select(id => approvals.Answers[id].Number)
             .FirstOrDefault(faultNumber => faultNumber?.IsRefusal() == true);
         var fix = lostHospitals.Count < approvals.Hospitals.Length ? JobApprovals.WithoutThem
-            : "Ask for less in a job of another name, or ask the data officers.";
+            : "Ask for less in a job with a new name, or ask the data officers.";
         if (number == JobFaults.CannotRunNetwork)
-            fix = "Nothing was charged. When the cause is removed, submit the job again.";
+            fix = "Nothing was charged. Once the cause is fixed, submit the job again.";
         if (number == StudyFaults.OtherRevision)
             fix = "See docs/deploy/setup.md, 'Update a node'.";
         if (approvals.Refusing.Any(id => approvals.Answers[id].Number == JobFaults.UnknownAnalysis))
             fix = $"Submit the job again when these hospitals have its analysis ({JobFaults.UnknownAnalysis.Code()}).";
         return new Fault(number ?? StudyFaults.ApprovalRefused,
-            $"Hospitals do not take part. {string.Join(' ', reasons)} {rule}", "", fix);
+            $"Some hospitals are not taking part. {string.Join(' ', reasons)} {rule}", "", fix);
     }
 
     /// <summary>A sentence for the submitter; null if no hospital has refused and none is pending.</summary>
@@ -109,7 +110,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
                 "Another person of the study can submit the job under another name.");
         var key = author.Key;
         if (!key.Equals(_authorKey) && !key.Verify(signed.Hash, signed.Signature))
-            return new Fault(JobFaults.SignerUnknown, $"{signed.Author} has signed the job with a former key.", "",
+            return new Fault(JobFaults.SignerUnknown, $"{signed.Author} signed the job with a previous key.", "",
                 "Submit the job again when the officers have approved the new key. The job then continues.");
         _authorKey = key;
         return null;

@@ -202,7 +202,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (other.Stage == JobStage.Done || IsActive || Job is not { Stage: JobStage.Waiting, WantsNewestModel: false })
             return;
         if (Terms.EarlierJob == other.Job)
-            Fail(new Fault(JobFaults.NoModelToStartFrom, $"Job {other.Job} has ended before it was done.",
+            Fail(new Fault(JobFaults.NoModelToStartFrom, $"Job {other.Job} ended before completing.",
                 "job.start-from",
                 $"To start from its newest model, run 'fedactors job export {other.Job}'. Then submit this job."));
     }
@@ -278,7 +278,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 scheduler.Witness(started.Ledgers);
                 _progress = JobPace.Replay(started.Committed, Now);
                 if (!started.Committed.IsEmpty)
-                    Effects.Info("Job {Job} goes on after aggregation {Round}, with FedActors {Version} at the hub",
+                    Effects.Info("Job {Job} continues after aggregation {Round}, with FedActors {Version} at the hub",
                         name, started.Committed.Length, SoftwareVersion.Text);
                 _waitReason = null;
                 Hospitals.Required = null;
@@ -367,7 +367,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else if (result.Result.HasFailed)
         {
             var fault = new Fault(
-                SumFaults.EndedBySum, "The hospitals have ended the job because of what its sums showed.",
+                SumFaults.EndedBySum, "The hospitals ended the job because of what its sums showed.",
                 "", "Only its researchers can read the reason, with 'fedactors job show'.");
             End(JobStage.Failed, $"{fault}", fault, signers);
         }
@@ -482,7 +482,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (total == 0)
         {
             Fail(new Fault(JobFaults.JobNotForFederation,
-                "The job has noise, but no hospital gives a public number of patients.", $"{name}: job.patients",
+                "The job has noise, but no hospital provides a public number of patients.", $"{name}: job.patients",
                 "Each hospital needs a policy with nominal-patients. Then submit the job again."));
             return;
         }

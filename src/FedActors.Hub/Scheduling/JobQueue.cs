@@ -170,6 +170,6 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
         else if (ended.Stage == JobStage.Aborted)
             Effects.Warn("Job {Job} is aborted: {Reason}", ended.Job, ended.Reason);
         else
-            Effects.Error("Job {Job} cannot go on: {Reason}", ended.Job, ended.Reason);
+            Effects.Error("Job {Job} cannot continue: {Reason}", ended.Job, ended.Reason);
     }
 }

@@ -147,14 +147,14 @@ internal sealed record SchedulerState
         if (Find(job) is not { } existing)
             return Decision<SchedulerEvent>.Accept(submitted);
         if (!existing.Signed.ToHeader().IsSameIgnoringAuthor(signed.ToHeader()))
-            return Decision<SchedulerEvent>.Reject($"There is a job '{job}' already, with other settings.");
+            return Decision<SchedulerEvent>.Reject($"A job '{job}' already exists with different settings.");
         if (existing.Stage is not (JobStage.Failed or JobStage.Aborted) || knownEnds < existing.CountEnds())
             return Decision<SchedulerEvent>.Accept();
         if (!existing.Signers.IsEmpty && !existing.Signed.Outline.HasNoise
             && existing.Fault?.Number != SumFaults.EndedBySum)
             return Decision<SchedulerEvent>.Reject(
                 $"The hospitals have released a model of job '{job}'. Without differential privacy, only a new job "
-                + "with start-from can go on from it.");
+                + "with start-from can continue from it.");
         // The hospitals know the job under its first author.
         return existing.Signed.Author == signed.Author
             ? Decision<SchedulerEvent>.Accept(submitted)
@@ -198,7 +198,7 @@ internal sealed record SchedulerState
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
         { Stage: JobStage.Waiting, IsToEnd: true } or { Stage: JobStage.Aborted } => Decision<SchedulerEvent>.Accept(),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.AbortAsked(now, job, reason)),
-        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {endedJob.Stage}."),
+        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' has ended: {endedJob.Stage}."),
     };
 
     /// <summary>Pauses a job. If it is already paused, the command succeeds without an event.</summary>
@@ -209,7 +209,7 @@ internal sealed record SchedulerState
             Decision<SchedulerEvent>.Reject($"The job '{job}' is about to end."),
         { Stage: JobStage.Waiting, IsPaused: true } => Decision<SchedulerEvent>.Accept(),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobPaused(now, job, reason)),
-        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {endedJob.Stage}."),
+        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' has ended: {endedJob.Stage}."),
     };
 
     /// <summary>Resumes a job. If it is not paused, the command succeeds without an event.</summary>
@@ -219,7 +219,7 @@ internal sealed record SchedulerState
         { Stage: JobStage.Waiting, IsPaused: true } =>
             Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobResumed(now, job)),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(),
-        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' is over: {endedJob.Stage}."),
+        var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' has ended: {endedJob.Stage}."),
     };
 
     /// <summary>Suspends a hospital. If it is already suspended, the command succeeds without an event.</summary>

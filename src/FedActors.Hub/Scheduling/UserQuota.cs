@@ -30,7 +30,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     // Each request counts as at least this many characters, because it also takes events and a journal.
     private const int MinCharacters = 16 << 10;
 
-    private const string EndJobs = "Wait until jobs have ended, or end some with 'job abort'.";
+    private const string EndJobs = "Wait for some jobs to finish, or end them with 'job abort'.";
     private const string Wait = "Wait until earlier requests are older. If they are not yours, tell the office.";
 
     private IEnumerable<ScheduledJob> Jobs => state.Jobs.Where(job => job.Signed.Author == person);
@@ -51,7 +51,7 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     {
         var unfinished = Jobs.Where(other => !other.Stage.IsOver()).ToList();
         if (unfinished.Count >= MaxUnfinished)
-            return Refuse($"A person can have {MaxUnfinished} jobs that have not ended.", EndJobs);
+            return Refuse($"A person can have {MaxUnfinished} unfinished jobs.", EndJobs);
         var terms = job.Signed.Terms;
         return CheckFiles([terms], replaced: null) ?? CheckCharacters(job.Signed.Compiled.Length);
     }

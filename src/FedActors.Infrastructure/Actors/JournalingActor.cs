@@ -89,7 +89,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
             Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
                 storageFault.Code, PersistenceId, reason.Message);
         else
-            Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} on: {Reason}",
+            Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} onwards: {Reason}",
                 FileFaults.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),
                 reason.Message);
     }

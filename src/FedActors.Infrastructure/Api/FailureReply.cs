@@ -23,7 +23,7 @@ public sealed record FailureReply(FailureReply.Failure Error)
             var isNumber = int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var value);
             var number = new FaultNumber(value, ExitCode);
             if (!isNumber || !number.IsValid())
-                throw new FormatException("The reply names no valid fault.");
+                throw new FormatException("The reply contains no valid error.");
             return new Fault(number, What, Where, Fix);
         }
     }
@@ -35,7 +35,7 @@ public sealed record FailureReply(FailureReply.Failure Error)
     public FaultException ToException()
     {
         if (Error.Faults.IsEmpty)
-            throw new FormatException("The reply names no fault.");
+            throw new FormatException("The reply contains no error.");
         return new FaultException(Error.Faults.Select(reason => reason.ToFault()));
     }
 }

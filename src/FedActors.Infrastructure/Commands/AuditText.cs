@@ -9,17 +9,18 @@ internal static class AuditText
     public static string WriteGuarantees(PrivacyListing listing)
     {
         if (listing.Jobs.IsEmpty)
-            return "There is no job.";
+            return "There are no jobs.";
         var rows = listing.Jobs.Select(string[] (job) => [job.Job, job.Stage, job.Mode, job.Promise]);
         return TerminalTable.Of(["JOB", "STAGE", "MODE", "GUARANTEE OF THE WHOLE JOB"], rows)
-            + "\nA job that never opened an aggregation has cost nothing. Each hospital's ledger says what is spent.";
+            + "\nA job that never opened an aggregation has cost nothing. Each hospital's ledger records what has been "
+            + "spent.";
     }
 
     // A hospital needs its ledger's head after a restore.
     public static string WriteLedgers(PrivacyListing listing)
     {
         if (listing.Ledgers.IsEmpty)
-            return "The hub knows no head of a hospital's ledger.";
+            return "The hub does not know any hospital's ledger head.";
         var rows =
             listing.Ledgers.Select(string[] (item) => [item.Hospital, UntrustedText.Sanitize(item.Scope), item.Head]);
         return $"\n{TerminalTable.Of(["HOSPITAL", "SCOPE", "NEWEST HEAD OF ITS LEDGER"], rows)}";
@@ -36,8 +37,8 @@ internal static class AuditText
         if (report.Noted is { } round)
             yield return $"The given link matches: the journal of job {report.Job} is unchanged "
                 + $"up to aggregation {round}.";
-        yield return "Save each link where the hub's operators cannot change it. Compare it later with "
-            + "'audit verify --link'.";
+        yield return "Save each link where the hub's operators cannot change it, and compare it later with 'audit "
+            + "verify --link'.";
     }
 
     public static string Write(TrailListing listing)

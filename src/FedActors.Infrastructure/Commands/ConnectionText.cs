@@ -51,7 +51,8 @@ internal static class ConnectionText
             yield return $"\n{node.Name}{place} is not ready. {node.Reason}";
         }
         if (!listing.Nodes.Any(node => node.Leads))
-            yield return "This node sees no leader. A majority of the seed nodes must run, and reach each other.";
+            yield return "This node sees no leader. A majority of the seed nodes must be running and able to reach "
+                + "each other.";
     }
 
     private static string FormatState(HospitalStatus hospital)

@@ -99,7 +99,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
             { Suspended: { } why } =>
                 ($"It is suspended: {why}", $"To resume the hospital, run 'hospitals resume {drop.Hospital}'."),
             { Attached: false } => ("The hospital is offline.",
-                "Start the hospital's node or repair its connection. Then the next aggregation invites it again."),
+                "Start the hospital's node or repair its connection, and the next aggregation will invite it again."),
             _ => DescribeReason(drop.Reason),
         };
         var detail = drop.Detail.Length > 0 ? $"\n     {drop.Detail}" : "";
@@ -115,9 +115,9 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
         if (hospital.Attached)
             return $"attached, {heard}";
         if ((now - hospital.LastHeard)?.TotalSeconds <= explanation.TimeoutSeconds)
-            return $"offline, {heard}. If the other hospitals are enough, the aggregation continues without it after "
+            return $"offline, {heard}. If enough other hospitals remain, the aggregation continues without it after "
                 + $"{TimeText.WriteDuration(explanation.TimeoutSeconds)}.";
-        return $"offline, {heard}. The other hospitals are too few, so the aggregation waits until its deadline.";
+        return $"offline, {heard}. Too few other hospitals remain, so the aggregation waits until its deadline.";
     }
 
     private HospitalStatus? FindHospital(string name) =>

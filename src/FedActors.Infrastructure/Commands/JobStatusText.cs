@@ -28,7 +28,7 @@ internal static class JobStatusText
     public static string Format(JobListing listing, DateTimeOffset now)
     {
         if (listing.Jobs.IsEmpty)
-            return "There is no job.";
+            return "There are no jobs.";
         var rows = listing.Jobs.Select(string[] (job) =>
             [job.Name, job.Stage, DescribeProgress(job, now),
                 Invariant($"{job.SubmittedAt:u}"), job.SubmittedBy, job.Reason]);
@@ -54,7 +54,7 @@ internal static class JobStatusText
         if (job.KeepsEarlierModel)
             yield return $"The job keeps the model of training round {job.ModelRound}.";
         if (job.Tested is { } tested)
-            yield return $"Tested by the hospitals: {tested}";
+            yield return $"Evaluated by the hospitals: {tested}";
         yield return FormatUnfinishedStartWarning(job.UnfinishedStart);
         yield return job.Warning;
     }

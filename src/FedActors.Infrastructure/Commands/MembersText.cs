@@ -23,7 +23,7 @@ public static class MembersText
 
     internal static IEnumerable<string> ListLines(MemberListing list) =>
     [
-        $"{list.Federation}: members file of version {list.Version}, valid until {Day(list.Expires)}",
+        $"{list.Federation}: members file version {list.Version}, valid until {Day(list.Expires)}",
         $"Fingerprint: {list.Fingerprint}",
         TerminalTable.Of(
             ["MEMBER", "ROLE", "KEY"], list.Members.Select(member => new[] { member.Name, member.Role, member.Key })),
@@ -31,12 +31,12 @@ public static class MembersText
     ];
 
     internal static string Write(RequestListing listing) => listing.Requests.IsEmpty
-        ? "No request waits for the office."
+        ? "No join requests are pending."
         : TerminalTable.Of(["NAME"], listing.Requests.Select(joinRequest => new[] { joinRequest.Name }));
 
     internal static string Write(MembersPushed pushed) => pushed.New
-        ? $"The hub now uses the members file of version {pushed.Version}. The members fetch it by themselves."
-        : $"The hub already uses the members file of version {pushed.Version}. Nothing was changed.";
+        ? $"The hub now uses version {pushed.Version} of the members file. Members will fetch it automatically."
+        : $"The hub already uses version {pushed.Version} of the members file. Nothing was changed.";
 
     // An officer's page shows the same digits of a new key.
     private static string NameKey(Roster roster, string name)

@@ -9,11 +9,12 @@ public static class OperatorPalette
 {
     private static readonly OperatorArgument Job =
         new("job", "NAME",
-            "The name of the job. Default: the oldest running job, else the first job that has not ended, else the "
-                + "last job.", ArgumentKind.Option);
+            "The job's name. Default: the oldest running job, or failing that the first unfinished job or the last "
+                + "job.", ArgumentKind.Option);
 
     private static readonly OperatorArgument NameOfJob =
-        new("name", "NAME", "The job's name. If two studies have it: STUDY.JOB.", ArgumentKind.Word, IsRequired: true);
+        new("name", "NAME", "The job's name. If two studies have a job of that name, use STUDY.JOB.",
+            ArgumentKind.Word, IsRequired: true);
 
     private static readonly OperatorArgument NameOfHospital = NameArgument("hospital");
 
@@ -32,17 +33,17 @@ public static class OperatorPalette
             "datasets list", []).For(JobRoles),
         Query<ShowDataset>("datasets", "show", "Shows the dictionary of a dataset.",
             "datasets show stroke",
-            [NameArgument("dataset"), new("hospitals", "A,B,C", "Only these hospitals count.", ArgumentKind.Option)])
+            [NameArgument("dataset"), new("hospitals", "A,B,C", "Consider only these hospitals.", ArgumentKind.Option)])
             .For(JobRoles),
-        Change<ProposeStudy>("study", "propose", "Signs a study, and sends it to the data officers of its hospitals.",
+        Change<ProposeStudy>("study", "propose", "Signs a study and sends it to the data officers of its hospitals.",
             "study propose study.conf", []).For(Role.Researcher),
         Query<ListStudies>("study", "list", "Lists the studies, with each hospital's answer.",
             "study list", []).For(Everybody),
         Query<ShowStudy>("study", "show", "Shows a study, each hospital's answer, and the study's jobs.",
             "study show heparin", [NameArgument("study")]).For(Everybody),
         Change<SubmitJob>("job", "submit",
-            "Signs a job, and submits it. If the job has failed, submitting the same file again resumes it. Otherwise "
-                + "a second submission changes nothing.",
+            "Signs and submits a job. Submitting the same file again resumes a failed job, and otherwise has no "
+                + "effect.",
             "job submit table-1.conf --study heparin", []).For(Role.Researcher),
         Query<ListJobs>("job", "list", "Lists the hub's jobs and the stage of each, in the order of submission.",
             "job list", []).For(Everybody),
@@ -51,17 +52,17 @@ public static class OperatorPalette
         Watch<WatchJob>("job", "watch", "Shows a job's progress live until the job ends.",
             "job watch breast-tumour", NameOfJob).For(JobRoles),
         Change<AbortJob>("job", "abort",
-            "Ends a job. Committed aggregations are kept. The open aggregation is discarded.",
+            "Ends a job, keeping its committed aggregations and discarding the open one.",
             "job abort breast-tumour --reason \"wrong scaling\"", [NameOfJob, Reason])
             .For(JobRoles),
         Change<PauseJob>("job", "pause",
-            "Pauses a job. Committed aggregations are kept. The open aggregation is discarded. Other jobs continue.",
+            "Pauses a job, keeping its committed aggregations and discarding the open one. Other jobs continue.",
             "job pause breast-tumour --reason \"maintenance on Sunday\"", [NameOfJob, Reason]),
         Change<ResumeJob>("job", "resume", "Resumes a paused job from its last committed aggregation.",
             "job resume breast-tumour", [NameOfJob]),
         Query<ExportJob>("job", "export",
-            "Prints a job's result as JSON, without the model's weights. A training that has failed or was aborted "
-                + "gives its newest model. Without differential privacy, that job cannot be submitted again "
+            "Prints a job's result as JSON, without the model's weights. For a failed or aborted training job, it "
+                + "exports the latest model. Without differential privacy, that job cannot be submitted again "
                 + "afterwards.",
             "job export breast-tumour",
             [NameOfJob, new("signatures", "", "Print the hospitals' signatures instead.", ArgumentKind.Switch)])
@@ -90,7 +91,7 @@ public static class OperatorPalette
             "rounds explain 12",
             [
                 new("round", "N",
-                    "The aggregation's number. Default: the open one, else the last one.", ArgumentKind.Number),
+                    "The aggregation's number. Default: the open one, or else the last one.", ArgumentKind.Number),
                 Job,
                 new("last", "", "Show only the last failed attempt.", ArgumentKind.Switch),
             ]).For(JobRoles),
@@ -117,7 +118,7 @@ public static class OperatorPalette
                 new("link", "HASH", "Check that the journal still has a link that 'audit verify' printed earlier.",
                     ArgumentKind.Option),
             ]).For(Role.Operator, Role.Auditor),
-        Query<ListTrail>("audit", "list", "Lists who did what at the hub: every change, export and refusal.",
+        Query<ListTrail>("audit", "list", "Lists the hub's audit trail: every change, export and refusal.",
             "audit list --since 2027-01-31 --identity auditor",
             [
                 new("since", "DAY", "The first day, in UTC. Default: the beginning.", ArgumentKind.Option),
@@ -125,9 +126,9 @@ public static class OperatorPalette
             ]).AsExport().For(Role.Auditor),
         Query<ListMembers>("members", "list", "Lists the members in the newest members file, and the fingerprint.",
             "members list", []).For(Everybody),
-        Query<PullRequests>("members", "pull", "Gets the requests to join that wait for the office.",
+        Query<PullRequests>("members", "pull", "Fetches the join requests that are waiting for the office.",
             "members pull", []).AsExport(),
-        Change<PushMembers>("members", "push", "Gives the hub a new members file from the office.",
+        Change<PushMembers>("members", "push", "Sends a new members file from the office to the hub.",
             "members push members.json",
             [new("file", "FILE", "The members file.", ArgumentKind.File, IsRequired: true)]),
     ];

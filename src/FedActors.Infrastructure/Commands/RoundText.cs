@@ -79,7 +79,7 @@ public static class RoundText
             return UnderReview;
         var columns = grid.Columns;
         if (columns.IsEmpty)
-            return $"Job {grid.Job} has no aggregation yet.";
+            return $"Job {grid.Job} has no aggregations yet.";
         var rows = grid.Hospitals.Select(hospital => (string[])
         [
             hospital,

@@ -35,7 +35,7 @@ internal static class StudyText
     public static string Write(StudyListing listing)
     {
         if (listing.Studies.IsEmpty)
-            return "There is no study. A researcher begins with 'study propose'.";
+            return "There are no studies. A researcher can start one with 'study propose'.";
         var rows = listing.Studies.Select(string[] (study) =>
             [study.Name, study.Author, UntrustedText.Sanitize(study.Dataset), study.Ends, SummariseAnswers(study)]);
         return TerminalTable.Of(["STUDY", "BY", "DATASET", "ENDS", "HOSPITALS"], rows);
@@ -50,7 +50,8 @@ internal static class StudyText
             ? "No hospital offers a dataset."
             : TerminalTable.Of(["DATASET", "COLUMNS", "HOSPITALS"], rows);
         if (datasets.DistinctBy(item => item.Name).Count() < datasets.Length)
-            yield return "A dataset on several lines has different dictionaries. 'datasets show' names the columns.";
+            yield return "A dataset that appears on several lines has conflicting dictionaries. 'datasets show' lists "
+                + "the columns that differ.";
         if (!listing.NotHeard.IsEmpty)
             yield return $"Not heard: {string.Join(", ", listing.NotHeard)}.";
     }
@@ -98,7 +99,7 @@ internal static class StudyText
             return approval.Reason ?? "It has not answered yet.";
         if (approval.Reason is null)
             return "It is offline or suspended.";
-        return $"{approval.Reason} It is offline or suspended, so this may be old.".Trim();
+        return $"{approval.Reason} It is offline or suspended, so this may be out of date.".Trim();
     }
 
     private static string SummariseAnswers(StudyStatus study)

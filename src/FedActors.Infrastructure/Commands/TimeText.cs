@@ -4,7 +4,7 @@ namespace FedActors.Infrastructure.Commands;
 public static class TimeText
 {
     public static string Ago(DateTimeOffset? at, DateTimeOffset now) =>
-        now - at is { } past ? $"{WriteWhole(past.TotalSeconds)} ago" : "never since the hub's start";
+        now - at is { } past ? $"{WriteWhole(past.TotalSeconds)} ago" : "not since the hub started";
 
     internal static string WriteDuration(double seconds) =>
         seconds < 10 ? Invariant($"{Math.Max(0, seconds):0.0} s") : WriteWhole(seconds);

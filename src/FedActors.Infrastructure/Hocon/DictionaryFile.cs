@@ -59,7 +59,7 @@ public static class DictionaryFile
             var inPlace = read(owner.Section(Key));
             return () => inPlace;
         }
-        var file = owner.NonEmptyText(Key, "The name of the dictionary is empty.", "Name its file.");
+        var file = owner.NonEmptyText(Key, "The name of the dictionary is empty.", "Specify the dictionary file.");
         var path = Path.Combine(owner.Folder, file);
         return () => Read(path, read);
     }

@@ -115,8 +115,8 @@ public sealed class HoconReader : ISectionReader
             return otherwise ?? "";
         if (IsText(value))
             return value.GetString();
-        Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not a text.",
-            key, "Write one word or a text in quotes.");
+        Report(InputFaults.WrongType, $"'{FormatForFault(value)}' is not a string.",
+            key, "Write a single word, or put the text in quotes.");
         return otherwise ?? "";
     }
 
@@ -237,7 +237,7 @@ public sealed class HoconReader : ISectionReader
                 Report(InputFaults.ValueOutOfRange, $"'{name}' is not a valid hospital name.",
                     key, $"Use 1 to {HospitalId.MaxLength} characters on one line.");
             else if (!seen.Add(name))
-                Report(InputFaults.DuplicateName, $"'{name}' appears twice.", key, "Name each hospital once.");
+                Report(InputFaults.DuplicateName, $"'{name}' appears twice.", key, "List each hospital only once.");
             else
                 hospitals.Add(new HospitalId(name));
         }

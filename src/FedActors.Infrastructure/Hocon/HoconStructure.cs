@@ -147,7 +147,7 @@ public static partial class HoconStructure
                 "Write the value itself. To write the characters '${' themselves, put the value in quotes."),
             'i' when !IsInList && _state == ParseState.Start && IsInclude(Rest) =>
                 new TextFault(InfrastructureFaults.ConfigRefers,
-                _line, "The text includes another file.", "Copy the content of the other file here."),
+                _line, "The text includes another file.", "Copy the contents of the other file here."),
             '{' or '[' => Open(c),
             '}' or ']' => Close(c),
             ',' => TakeComma(),

@@ -15,8 +15,7 @@ public sealed record ManagementOptions(IPAddress Listen, int? Port)
         var isAddress = IPAddress.TryParse(listen == "localhost" ? "127.0.0.1" : listen, out var address);
         if (!reader.IsFaulty("listen") && (!isAddress || !IPAddress.IsLoopback(address!)))
             reader.Report(InfrastructureFaults.EndpointNotProtected,
-                $"The management endpoint cannot listen on '{listen}', because the "
-                    + "endpoint has no login.", "listen",
+                $"The management endpoint cannot listen on '{listen}', because it has no authentication.", "listen",
                 "Write 127.0.0.1. From another machine, connect through 'ssh -L 7072:127.0.0.1:7072 HUB'. "
                     + "For probes and metrics, set node.monitoring.");
         // A hospital has no other port that auto could refer to.

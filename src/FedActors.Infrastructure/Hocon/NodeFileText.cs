@@ -30,7 +30,7 @@ public static class NodeFileText
     public static string ReadFolder(HoconReader node, string key)
     {
         var path = node.NonEmptyText(key, "The path is empty.",
-            "Write a path. A relative path starts at this file's folder.");
+            "Specify a path. Relative paths start from this file's folder.");
         return Path.Combine(node.Folder, path);
     }
 
@@ -46,7 +46,7 @@ public static class NodeFileText
         if (fixedKeys.FirstOrDefault(setting.HasPath) is { } shared)
             throw new FaultException(new Fault(InputFaults.Usage,
                 $"The data officer's commands read {shared} from the node file, and would not see this value.",
-                $"--set {key}", "Write the value into the node file."));
+                $"--set {key}", "Set the value in the node file."));
         return setting;
     }
 
@@ -55,10 +55,10 @@ public static class NodeFileText
         if (!File.Exists(path))
             throw new FaultException(
                 new Fault(InfrastructureFaults.NodeFileMissing, $"There is no file '{path}'.", path,
-                "Give the path of a node file. To write a new one, start from hocon/coordinator.conf or "
+                "Specify the path of a node file. To write a new one, start from hocon/coordinator.conf or "
                     + "hocon/hospital.conf."));
         var text = HoconStructure.ReadFile(
-            path, InfrastructureFaults.NodeFileUnreadable, "Check that this user may read the file.");
+            path, InfrastructureFaults.NodeFileUnreadable, "Check that this user can read the file.");
         try
         {
             return HoconFile.Parse(text, path);

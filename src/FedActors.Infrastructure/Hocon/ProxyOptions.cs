@@ -26,7 +26,7 @@ public sealed record ProxyOptions(Uri? Address, string User, string PasswordFile
         Uri? address = null;
         if (text is not ("system" or "none") && !reader.IsFaulty("address")
             && !(Uri.TryCreate(text, UriKind.Absolute, out address) && address is { Scheme: "http", UserInfo: "" }))
-            reader.Report(InfrastructureFaults.AddressMalformed, "This is not the address of a proxy.", "address",
+            reader.Report(InfrastructureFaults.AddressMalformed, "This is not a valid proxy address.", "address",
                 "Write system, none, or an address such as http://proxy.example.org:3128. The login has its own keys.");
         return new ProxyOptions(address, user, file) { IsNone = text == "none" };
     }

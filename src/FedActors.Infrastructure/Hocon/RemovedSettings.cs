@@ -9,11 +9,11 @@ internal static class RemovedSettings
     private const string Networks = "Train a PyTorch network: set kind = torch. See docs/research/pytorch.md.";
 
     private const string Scripts =
-        "A script now travels with its job: model { kind = script, run = train.py }. See docs/research/scripts.md.";
+        "A script is now sent with its job: model { kind = script, run = train.py }. See docs/research/scripts.md.";
 
     private const string AlwaysSecure = "Remove it: sums are always secure.";
 
-    private const string SecureSums = $"{AlwaysSecure} A large simulation leaves out the masks itself.";
+    private const string SecureSums = $"{AlwaysSecure} A large simulation skips masking automatically.";
 
     private const string RobustRules =
         "Nothing replaces it: a robust rule must read single updates, and sums are always "
@@ -28,14 +28,14 @@ internal static class RemovedSettings
     // A key with its whole path, or "key = value".
     private static readonly Dictionary<string, string> Successors = new(StringComparer.Ordinal)
     {
-        ["job.cohort"] = "Call the section participation. Its key patience is now called timeout.",
+        ["job.cohort"] = "Rename the section to participation. Its key patience is now called timeout.",
         ["job.data.trainer"] = Scripts,
         ["job.model.kind = cnn"] = Networks,
         ["job.model.kind = external"] = Scripts,
         ["job.model.kind = resnet-18"] = Networks,
         ["job.model.sha256"] = Scripts,
         ["job.model.trainer"] = Scripts,
-        ["job.participation.patience"] = "Call it timeout.",
+        ["job.participation.patience"] = "Rename it to timeout.",
         ["job.privacy.declared"] = NoiseForPrograms,
         ["job.privacy.group-time"] = NoiseForPrograms,
         ["job.privacy.groups"] = NoiseForPrograms,
@@ -52,11 +52,11 @@ internal static class RemovedSettings
         ["job.training.norm-bound"] = RobustRules,
         ["job.training.selected"] = RobustRules,
         ["node.hospital.secure-sums-only"] = AlwaysSecure,
-        ["node.hospital.trainers"] = "Scripts now travel with their jobs. Declare node.hospital.environments.",
+        ["node.hospital.trainers"] = "Scripts are now sent with their jobs. Declare node.hospital.environments.",
         ["node.hospital.training-without-noise"] = AccessLevels,
         ["node.hospital.without-noise"] = AccessLevels,
         ["policy.declared-noise"] = "Remove it. The node never relies on noise that a program adds.",
-        ["policy.minimum-cohort"] = "Call it minimum-hospitals.",
+        ["policy.minimum-cohort"] = "Rename it to minimum-hospitals.",
         ["policy.privacy-required"] = AccessLevels,
         ["policy.secure-aggregation-required"] = AlwaysSecure,
         ["policy.training-without-noise"] = AccessLevels,

@@ -16,7 +16,7 @@ public static class StorageSection
             Needed("database"), Needed("user"), server.FilePath("password-file"), server.Switch("tls"),
             server.FilePath("root-certificate"));
         if (Fault.MayHoldPassword(options.Host))
-            server.Report(InfrastructureFaults.AddressMalformed, "This is not the name of a host.", "host",
+            server.Report(InfrastructureFaults.AddressMalformed, "This is not a valid host name.", "host",
                 "Write only the name, such as db.example.org. The login has its own keys.");
         else if (!options.Tls && !options.ListServers().All(one => IsLoopback(one.Host)))
             server.Report(InfrastructureFaults.DatabaseUnencrypted,

@@ -41,9 +41,9 @@ internal sealed class LogQuota
             line = line with { Values = [] };
         }
         if (bucket.LeftOut > 0)
-            message += $" ({bucket.LeftOut} earlier lines of this kind were left out)";
+            message += $" ({bucket.LeftOut} earlier lines of this kind were suppressed)";
         else if (bucket.Tokens < 1)
-            message += " (further lines of this kind may be left out)";
+            message += " (further lines of this kind may be suppressed)";
         bucket.LeftOut = 0;
         return line with { Message = message };
     }

@@ -86,7 +86,7 @@ public sealed class CertificateAuthority
     {
         var stored = MembershipJson.Read<Stored>(Path.Combine(folder, StateFileName), new Fault(
             InfrastructureFaults.IdentityUnreadable, "There is no federation in this folder.",
-            folder, "Create a federation with 'fedactors office init', or name its folder with --office."));
+            folder, "Create a federation with 'fedactors office init', or specify its folder with --office."));
         using var key = new KeyFiles(askPassphrase).Read(Path.Combine(folder, RootKeyName));
         using var root = Certificates.Parse(stored.Root);
         return new CertificateAuthority(folder, root.CopyWithPrivateKey(key), stored.State, clock);
@@ -202,8 +202,9 @@ public sealed class CertificateAuthority
         if (!validRequests.Any(other => other.Serial == request.Serial && other.Key != request.Key))
             return null;
         return new Fault(InfrastructureFaults.InvitationUsedTwice,
-            $"Several keys ask to join with the invitation of '{request.Name}'. It may be stolen.", request.Name,
-            "Ask the member for its code by telephone. Then admit only this request, with --code.");
+            $"Several keys have asked to join with the invitation of '{request.Name}', so it may have been stolen.",
+            request.Name,
+            "Ask the member for its code by telephone, then admit only that request with --code.");
     }
 
     // The certificate begins with the admission. Otherwise an office whose clock is ahead would lock out all members.
@@ -228,7 +229,7 @@ public sealed class CertificateAuthority
         if (!HospitalId.IsPlain(name))
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"'{name}' is not a valid name for a member or a federation.",
-                "command line", "Use 1 to 64 letters, digits, '-', '_' or '.', the first a letter or a digit."));
+                "command line", "Use 1 to 64 letters, digits, '-', '_' or '.', starting with a letter or a digit."));
     }
 
     private sealed record Stored(string Root, OfficeState State);

@@ -142,8 +142,8 @@ public static class Certificates
                 Invariant($"The certificate of '{name}' is valid from {certificate.NotBefore.ToUniversalTime():u} ")
                     + Invariant($"to {certificate.NotAfter.ToUniversalTime():u}."),
                 where,
-                "Check this machine's clock. If it is right, ask the federation's office to check its own clock, "
-                    + "and to sign a new members file. Then run 'fedactors members import' with it.");
+                "Check this machine's clock. If it is right, ask the federation's office to check its own clock and "
+                    + "sign a new members file. Then run 'fedactors members import' with it.");
         using var chain = new X509Chain { ChainPolicy = CreateChainPolicy(root) };
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
         if (!chain.Build(certificate))

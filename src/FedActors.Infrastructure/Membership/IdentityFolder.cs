@@ -59,8 +59,9 @@ public sealed class IdentityFolder(string path)
     {
         var unreadable =
             new Fault(InfrastructureFaults.IdentityUnreadable, "This is not the identity folder of a member.",
-            path, "Run 'fedactors join FILE.invite' first. Check that this user may read the folder that it makes. "
-                + "A new federation gets its invitations from 'fedactors office init': see docs/deploy/setup.md.");
+            path, "Run 'fedactors join FILE.invite' first, and check that this user can read the folder that it "
+                + "creates. A new federation gets its invitations from 'fedactors office init': see "
+                + "docs/deploy/setup.md.");
         var owner = MembershipJson.Read<IdentityOwner>(OwnerPath, unreadable);
         return Digest.TryParse(owner.Fingerprint, out _) ? owner : throw new FaultException(unreadable);
     }
@@ -127,8 +128,8 @@ public sealed class IdentityFolder(string path)
         {
             throw new FaultException(new Fault(InfrastructureFaults.IdentityUnreadable,
                 "The key that opens your results is missing or damaged.", ReaderFile,
-                "Restore the file. Or move the identity folder away, and join with a new invitation. You get your "
-                    + "results again once the data officers have approved your new key."));
+                "Restore the file, or move the identity folder aside and join with a new invitation. You regain access "
+                    + "to your results once the data officers have approved your new key."));
         }
     }
 
@@ -173,7 +174,7 @@ public sealed class IdentityFolder(string path)
     {
         if (owner.Role is Role.Hub or Role.Hospital)
             throw new FaultException(new Fault(InfrastructureFaults.PassphraseWrong,
-                "A node's key cannot have a passphrase, because the node must start by itself.", path,
+                "A node's key cannot have a passphrase, because the node must start unattended.", path,
                 "Leave the key as it is, and encrypt the node's disk."));
     }
 

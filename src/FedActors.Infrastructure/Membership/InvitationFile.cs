@@ -26,7 +26,7 @@ public sealed record InvitationFile(
     {
         var unusable =
             new Fault(InfrastructureFaults.InvitationUnusable, "This file is missing, or is not an invitation.",
-            path, "Give the file that 'fedactors office invite' wrote.");
+            path, "Specify the file that 'fedactors office invite' wrote.");
         var invitation = MembershipJson.Read<InvitationFile>(path, unusable);
         try
         {

@@ -48,7 +48,7 @@ public sealed record JoinRequest(
     public static JoinRequest[] ReadAll(string path)
     {
         var malformed = new Fault(InfrastructureFaults.RequestMalformed, "This file is missing, or holds no requests.",
-            path, "Give a file that 'fedactors members pull' or 'fedactors join' wrote.");
+            path, "Specify a file that 'fedactors members pull' or 'fedactors join' wrote.");
         var requests = MembershipJson.Read<JoinRequest[]>(path, malformed);
         return requests.Any(request => request is null) ? throw new FaultException(malformed) : requests;
     }

@@ -63,7 +63,7 @@ public sealed class KeyFiles(Func<string?> askPassphrase)
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw Refuse("The passphrase does not open the key.", path);
+            throw Refuse("The passphrase does not unlock the key.", path);
         }
         return key.ExportPkcs8PrivateKey();
     }

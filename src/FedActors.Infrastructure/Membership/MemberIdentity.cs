@@ -83,13 +83,13 @@ public sealed class MemberIdentity : IDisposable
         if (members is null || folder.IsWaiting)
             throw new FaultException(CreateNotAdmittedFault(folder));
         throw new FaultException(new Fault(InfrastructureFaults.KeyOfAnother,
-            $"The members file does not name '{owner.Name}' with this private key.", folder.KeyFile,
-            "Restore the key that 'fedactors join' made, or join again with a new invitation."));
+            $"The members file does not list '{owner.Name}' with this private key.", folder.KeyFile,
+            "Restore the key that 'fedactors join' created, or join again with a new invitation."));
     }
 
     /// <summary>FA-7202: the office has not admitted the owner of this folder yet.</summary>
     public static Fault CreateNotAdmittedFault(IdentityFolder folder) => new(InfrastructureFaults.NotAdmitted,
-        $"'{folder.ReadOwner().Name}' is not admitted yet.", folder.Location,
+        $"'{folder.ReadOwner().Name}' has not been admitted yet.", folder.Location,
         "Wait until the office has admitted the request, and the hub has the new members file. The hub itself gets "
             + "its first file with 'fedactors members import'.");
 
@@ -112,7 +112,7 @@ public sealed class MemberIdentity : IDisposable
                 "Set node.role to this role, or set node.identity to this node's own folder."));
         var copyPath = Path.Combine(data, NewestMembersFileName);
         if (ReadNewest(copyPath)?.CheckSuccessor(Members, Folder.MembersPath, copyPath) is { } refusal)
-            faults.Add(refusal with { Fix = $"{refusal.Fix} Give it to this node with 'fedactors members import'." });
+            faults.Add(refusal with { Fix = $"{refusal.Fix} Import it on this node with 'fedactors members import'." });
         return faults;
     }
 
@@ -197,8 +197,10 @@ public sealed class MemberIdentity : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(InfrastructureFaults.MembersFileNotStored,
-                $"The members file of version {Roster.Version} is in use, but cannot be stored. A restart needs it.",
-                Folder.MembersPath, "Let this user write the folder, and free some space. Then import the file."));
+                $"Version {Roster.Version} of the members file is in use, but cannot be saved. The node needs it after "
+                    + "a restart.",
+                Folder.MembersPath,
+                    "Give this user write access to the folder and free up disk space, then import the file."));
         }
     }
 
@@ -230,5 +232,5 @@ public sealed class MemberIdentity : IDisposable
 
     private static Fault CreateRevokedFault(string name, string where) => new(InfrastructureFaults.CertificateRevoked,
         $"The office has revoked or replaced the key of '{name}'.", where,
-        "Ask the federation's office for the reason. To return, move the identity folder away and join again.");
+        "Ask the federation's office for the reason. To rejoin, move the identity folder aside and join again.");
 }

@@ -97,7 +97,7 @@ public sealed class MembersFile
         {
             throw new FaultException(
                 new Fault(InfrastructureFaults.IdentityUnreadable, "The members file cannot be read.",
-                path, "Give the file that 'fedactors office admit' wrote. Check that this user may read it."));
+                path, "Specify the file that 'fedactors office admit' wrote, and check that this user can read it."));
         }
     }
 
@@ -153,11 +153,11 @@ public sealed class MembersFile
                     + $"{List.Version}. The older file may admit revoked members.", where,
                 "Get the newest file from the federation's office."),
             MembersFileRelation.Fork => new Fault(InfrastructureFaults.MembersFileForks,
-                $"The members file of version {offered.List.Version} does not continue this member's file of version "
-                    + $"{List.Version}. An old copy of the office has signed one of them, and may admit revoked "
+                $"Version {offered.List.Version} of the members file does not follow from this member's version "
+                    + $"{List.Version}. An old copy of the office signed one of them, and may admit revoked "
                     + "members.", where,
-                $"Carry {keptAt} to the office. There, run 'fedactors office catch-up' with it. If it is not the "
-                    + "hub's file, name the hub's too. Then give the office's new file to the hub."),
+                $"Take {keptAt} to the office and run 'fedactors office catch-up' with it there. If it is not the "
+                    + "hub's file, pass the hub's file too. Then send the office's new file to the hub."),
             _ => null,
         };
 
@@ -167,8 +167,8 @@ public sealed class MembersFile
         if (now <= List.Expires)
             return null;
         return new Fault(InfrastructureFaults.MembersFileExpired,
-            Invariant($"The members file of version {List.Version} expired on {List.Expires.UtcDateTime:u}. ")
-                + "Hospitals release nothing until they have a newer file.", DefaultName,
+            Invariant($"Version {List.Version} of the members file expired on {List.Expires.UtcDateTime:u}. Hospitals ")
+                + "release nothing until they have a newer file.", DefaultName,
             "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'. If the "
                 + "hub withholds the file, get it from the office and run 'fedactors members import'.");
     }

@@ -59,7 +59,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
         var name = UntrustedText.Sanitize(request.Name);
         if (List.Revoked.Any(revocation => revocation.Key == request.Key))
             return new Fault(InfrastructureFaults.CertificateRevoked, $"The key of '{name}' is revoked.", name,
-                "The member must move its identity folder away, and join with a new invitation.");
+                "The member must move its identity folder aside and join with a new invitation.");
         if (List.UsedInvitations.Contains(request.Serial))
             return new Fault(InfrastructureFaults.InvitationUsedTwice,
                 $"The invitation of '{name}' was already used for another key.", name,
@@ -80,7 +80,8 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
                 Invariant($"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}."), name,
                 "Invite it again.");
         if (List.Members.Any(member => member.Key == request.Key && member.Name != request.Name))
-            return new Fault(InfrastructureFaults.NameTaken, $"Another member already has the key of '{name}'.", name,
+            return new Fault(InfrastructureFaults.NameTaken,
+                $"Another member already has the same key as '{name}'.", name,
                 "Each member must join with its own identity folder.");
         return CheckInvitation(invitation.Name, invitation.Role);
     }
@@ -161,5 +162,5 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
 
     private static Fault CreateForgeryFault(string name) => new(InfrastructureFaults.RequestMalformed,
         $"The request of '{name}' lacks the signature of its key or of its invitation.", name,
-        "Somebody has forged or changed the request. Ask the hub's operator where it comes from.");
+        "Somebody forged or changed the request. Ask the hub's operator where it came from.");
 }

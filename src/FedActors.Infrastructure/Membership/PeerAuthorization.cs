@@ -15,7 +15,7 @@ public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, boo
     public string? FindRefusal(X509Certificate2? certificate)
     {
         if (certificate is null)
-            return "it shows no certificate";
+            return "it presented no certificate";
         var members = Identity.Members;
         var now = Clock.GetUtcNow();
         if (Certificates.ValidateIgnoringExpiry(
@@ -27,7 +27,7 @@ public sealed record PeerAuthorization(MemberIdentity Identity, Func<Member, boo
             return $"{InfrastructureFaults.CertificateRevoked}: the office has revoked or "
                 + $"replaced this key of '{name}'";
         if (members.Find(name, key) is not { } member)
-            return $"the members file does not name '{name}' with this key";
+            return $"the members file does not list '{name}' with this key";
         return IsAllowed(member) ? null : $"'{name}' is not allowed to connect here";
     }
 }

@@ -52,7 +52,7 @@ public sealed class SiteFiles(string folder)
           role = hub
           identity = "{{identity}}"
           data = "state"
-          # The hub listens at {{invitation.Hubs[0]}}. If this machine has another address, name it here.
+          # The hub listens at {{invitation.Hubs[0]}}. If this machine has another address, set it here.
           # hub.listen = "0.0.0.0"
         }
 
@@ -75,7 +75,7 @@ public sealed class SiteFiles(string folder)
             #     query = "SELECT patient_id AS patient, age, systolic, outcome FROM 'patients.csv'"
             #   }
             # }
-            # For networks, name a Python with torch, numpy, pillow, pydicom and nibabel. 'fedactors doctor' checks it.
+            # For networks, set a Python with torch, numpy, pillow, pydicom and nibabel. 'fedactors doctor' checks it.
             # environments.default { python = /opt/torch/bin/python3, gpus = 0, memory = 16G }
           }
         }

@@ -50,9 +50,9 @@ public static class JournalFormat
             $"Another version of FedActors wrote this journal. It has format {found}, and this program reads only "
                 + $"format {Version}. The journal was not changed.",
             where,
-            "Use the version that wrote it. For a simulation, you can also choose another folder with --out. "
-                + "A node with an empty journal would forget its earlier rounds. "
-                + "So read docs/reference/errors.md before you give it one."));
+            "Use the version that wrote it. For a simulation, you can also choose another folder with --out. A node "
+                + "with an empty journal would forget its earlier rounds, so read docs/reference/errors.md before you "
+                + "give it one."));
     }
 
     private static long? ReadVersion(DbConnection connection, string listTables)

@@ -79,7 +79,7 @@ public sealed class PostgresDatabase : StateDatabase
             PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
             _ => CreateException(options, InfrastructureFaults.DatabaseFailed,
                 $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
-                "Read the server's log. The node needs a database that it may write."),
+                "Read the server's log. The node needs a database that it can write to."),
         };
 
     private static FaultException TranslateConnectionError(PostgresOptions options, NpgsqlException e)
@@ -99,13 +99,14 @@ public sealed class PostgresDatabase : StateDatabase
             return CreateLoginException(options, "the server needs a password, but none is set");
         return CreateException(options, InfrastructureFaults.DatabaseFailed,
             $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
-            "Read the server's log. The node needs a database that it may write.");
+            "Read the server's log. The node needs a database that it can write to.");
     }
 
     private static FaultException CreateUnreachableException(PostgresOptions options, string reason) =>
         CreateException(options, PeerFaults.DatabaseUnreachable,
             $"The database does not answer at {options.DescribeServers()}: {reason.TrimEnd('.')}.", "host",
-            "Check that the server runs, that it listens on this address, and that no firewall blocks the connection.");
+            "Check that the server is running and listening on this address, and that no firewall blocks the "
+                + "connection.");
 
     private static FaultException CreateLoginException(PostgresOptions options, string reason) =>
         CreateException(options, InfrastructureFaults.DatabaseLoginRefused,

@@ -102,7 +102,7 @@ public static class PrivateFile
     {
         if (IsOpenToOthers(path))
             throw Unreadable("Other users of this machine can read the password.",
-                $"Run 'chmod 600 {path}'. Then change the password, because others may have read it.");
+                $"Run 'chmod 600 {path}', then change the password, because others may have read it.");
         try
         {
             return File.ReadLines(path).FirstOrDefault("") is { Length: > 0 } password
@@ -113,7 +113,7 @@ public static class PrivateFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw Unreadable("The password file cannot be read.",
-                "Give the path of a file that this user may read. The first line must be the password.");
+                "Specify a file that this user can read. The first line must be the password.");
         }
 
         FaultException Unreadable(string what, string fix) =>

@@ -53,7 +53,8 @@ public class SqliteDatabase : StateDatabase
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The journal cannot be opened: {e.Message.TrimEnd('.')}.", path,
-                "Choose a folder that this user may write, on a disk with free space. Committed data stay readable."));
+                "Choose a folder that this user can write to, on a disk with free space. Committed data stay "
+                    + "readable."));
         }
         return database;
     }

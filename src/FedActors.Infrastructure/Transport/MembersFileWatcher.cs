@@ -83,8 +83,8 @@ public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
         // Also disconnect hospitals with a new key, because they connected with the old one.
         var left = before.Roster.Hospitals.Where(id => !before.Roster.KeyOf(id)!.Equals(now.Roster.KeyOf(id)));
         _listener.Tell(new Changed([.. left]));
-        _log.Info("The node now uses the members file of version {Version}. Joined: {Joined}. Left: {Departed}. "
-            + "New keys: {Replaced}",
+        _log.Info("The node now uses version {Version} of the members file. Joined: {Joined}. Left: {Departed}. New "
+            + "keys: {Replaced}",
             now.List.Version, ListMissing(now, before), ListMissing(before, now), ListNewKeys(now, before));
         if (now.List.Hubs.Except(before.List.Hubs).ToList() is [_, ..] added)
             _log.Warning("The hub has the new address {Hubs}. Each hospital must restart its node to use it",

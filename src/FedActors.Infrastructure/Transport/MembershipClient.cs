@@ -121,12 +121,12 @@ public sealed class MembershipClient : IDisposable
                     return null;
                 if (response.StatusCode == HttpStatusCode.Conflict)
                     throw CreateInvitationUsedException(hub);
-                reason = $"The hub answers with the HTTP status {(int)response.StatusCode}.";
+                reason = $"The hub responded with HTTP status {(int)response.StatusCode}.";
             }
             catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.ProxyAuthenticationRequired)
             {
                 throw new FaultException(new Fault(InfrastructureFaults.ProxyLoginNeeded,
-                    "The proxy demands a login, or refuses the one it got.", $"{hub}",
+                    "The proxy requires a login, or rejected the one provided.", $"{hub}",
                     "A hospital sets node.hospital.proxy.user and password-file. A person sets HTTPS_PROXY."));
             }
             catch (HttpRequestException e)
@@ -135,27 +135,28 @@ public sealed class MembershipClient : IDisposable
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                reason = "The hub does not answer in time.";
+                reason = "The hub did not respond in time.";
             }
         }
         throw new FaultException(new Fault(InfrastructureFaults.HubUnreachable, reason,
             string.Join(", ", hubs),
-            "Check that the hub runs, and that firewall and proxy allow this address. If the hub has moved, ask its "
-                + "operator for the newest members file, and run 'fedactors members import members.json'."));
+            "Check that the hub is running and that the firewall and proxy allow this address. If the hub has moved, "
+                + "ask its operator for the newest members file, and run 'fedactors members import members.json'."));
     }
 
     // The exception's own message can hold the proxy's password.
     private static string DescribeFailure(HttpRequestException failure) => failure.HttpRequestError switch
     {
         HttpRequestError.ProxyTunnelError => "The proxy does not connect to the hub.",
-        HttpRequestError.NameResolutionError => "This machine finds no address for the hub or its proxy.",
+        HttpRequestError.NameResolutionError => "This machine cannot resolve the address of the hub or its proxy.",
         HttpRequestError.ConnectionError => "Neither the hub nor a proxy accepts the connection.",
-        HttpRequestError.SecureConnectionError => "The server does not show a valid certificate of this hub.",
+        HttpRequestError.SecureConnectionError => "The server did not present a valid certificate for this hub.",
         _ => "The hub ended the connection. It does so if a key is revoked, or if an invitation has expired.",
     };
 
     private static FaultException CreateInvitationUsedException(HostPort hub) => new(new Fault(
         InfrastructureFaults.InvitationUsedTwice,
         "Another key has used this invitation, or the office has cancelled it or revoked its member.",
-        $"{hub}", "Call the federation's office now, because the invitation may be stolen. Ask for a new one."));
+        $"{hub}",
+        "Call the federation's office now, because the invitation may have been stolen, and ask for a new one."));
 }

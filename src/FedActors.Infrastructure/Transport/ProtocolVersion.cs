@@ -23,8 +23,8 @@ public static class ProtocolVersion
         if (version == Current)
             return null;
         return new Fault(InfrastructureFaults.PeerOfAnotherVersion,
-            $"{peer} runs another version of FedActors. It uses protocol {version ?? Unnamed}, and this node uses "
-                + $"protocol {Current}.",
+            $"{peer} is running a different version of FedActors. It uses protocol {version ?? Unnamed}, and this node "
+                + $"uses protocol {Current}.",
             "", "Install the same version at the hub and at all hospitals.");
     }
 

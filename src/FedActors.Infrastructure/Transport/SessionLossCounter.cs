@@ -28,8 +28,8 @@ public sealed class SessionLossCounter
         _count = now - _last < Soon ? _count + 1 : 1;
         _last = now;
         return _count != Suspicious ? null : new Fault(InfrastructureFaults.KeyUsedTwice,
-            $"{hospital} loses its session again and again. Probably two nodes use its key.", "",
-            $"Stop one of the nodes. If {hospital} runs only one node, its key may be stolen: suspend the hospital, "
-                + "and revoke the key.");
+            $"{hospital} keeps losing its session, probably because two nodes are using its key.", "",
+            $"Stop one of the nodes. If {hospital} runs only one node, its key may have been stolen: suspend the "
+                + "hospital, and revoke the key.");
     }
 }

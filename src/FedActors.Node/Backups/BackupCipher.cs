@@ -48,7 +48,7 @@ internal static class BackupCipher
         var header = new byte[Preamble.Length + SaltBytes];
         encrypted.ReadAtLeast(header, header.Length, throwOnEndOfStream: false);
         if (!header.AsSpan().StartsWith(Preamble))
-            throw Refuse("This is no backup of FedActors 4, or its beginning is damaged.", where);
+            throw Refuse("This is not a FedActors 4 backup, or its beginning is damaged.", where);
         using var cipher = CreateCipher(passphrase, header[Preamble.Length..]);
         var piece = new byte[PieceBytes + TagBytes];
         for (long number = 0, length = piece.Length; length == piece.Length; number++)
@@ -56,7 +56,7 @@ internal static class BackupCipher
             length = encrypted.ReadAtLeast(piece, piece.Length, throwOnEndOfStream: false);
             if (!TryOpen(cipher, number, piece.AsSpan(0, (int)length)))
                 throw Refuse(number == 0 ? "The passphrase is wrong, or the backup is damaged."
-                    : "The backup is damaged or cut off.", where);
+                    : "The backup is damaged or truncated.", where);
             plain.Write(piece, 0, (int)length - TagBytes);
         }
     }
@@ -98,5 +98,5 @@ internal static class BackupCipher
 
     private static FaultException Refuse(string what, string where) => new(new Fault(
         NodeFaults.BackupUnreadable, $"{what} Nothing was changed.", where,
-        "Check the passphrase. Then try another copy of the file, or an earlier backup."));
+        "Check the passphrase, then try another copy of the file, or an earlier backup."));
 }

@@ -95,7 +95,7 @@ internal sealed class BackupFolder : IDisposable
             BackupCipher.Decrypt(encrypted, archive, passphrase, file);
         ZipFile.ExtractToDirectory(archive, _root);
         return MembershipJson.Read<BackupManifest>(ManifestFile, new Fault(NodeFaults.BackupUnreadable,
-            "This program cannot read the content of the backup.", file, "Use the version that took it."));
+            "This program cannot read the content of the backup.", file, "Use the version that created it."));
     }
 
     public void Dispose()

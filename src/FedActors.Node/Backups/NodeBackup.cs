@@ -27,7 +27,7 @@ public static class NodeBackup
     public static BackupManifest Write(NodeOptions node, string file, string passphrase, TimeProvider clock)
     {
         if (File.Exists(file))
-            throw Fail("The file exists, and may be the only backup", file, "Give --out a new name.");
+            throw Fail("The file exists, and may be the only backup", file, "Specify a new name with --out.");
         new UnfinishedRestore(node.Data).ThrowIfMarked();
         var manifest = new BackupManifest(new IdentityFolder(node.Identity).ReadOwner(), clock.GetUtcNow(),
             SoftwareVersion.Text, node.Storage.Provider, [.. ListNamedFiles(node)]);
@@ -48,8 +48,8 @@ public static class NodeBackup
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SqliteException)
         {
-            throw Fail(e.Message.TrimEnd('.'), file, "Run the command as the user that runs the node. Check that "
-                + "this user may write the file, and that its disk and that of the node have free space.");
+            throw Fail(e.Message.TrimEnd('.'), file, "Run the command as the user that runs the node. Check that this "
+                + "user can write the file, and that both the target disk and the node's disk have free space.");
         }
     }
 

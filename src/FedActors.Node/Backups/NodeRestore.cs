@@ -46,7 +46,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         if (!File.Exists(file))
             throw new FaultException(new Fault(NodeFaults.BackupUnreadable, "There is no such file.", file,
-                "Give the path of a backup that this user may read."));
+                "Specify a backup that this user can read."));
         try
         {
             using var backup = new BackupFolder(ChooseWorkFolder());
@@ -54,7 +54,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             var node = ReadNode(backup, manifest);
             PrivateFile.EnsureFolder(node.Data);
             using var folderLock = FolderLock.TryAcquire(node.Data)
-                ?? throw CreateRefusal("The node is running.", node.Data, "Stop it, and repeat the command.");
+                ?? throw CreateRefusal("The node is running.", node.Data, "Stop it and repeat the command.");
             BackupFolder.DeleteLeftovers(NodeBackup.Locate(nodeFile, "."));
             var keepsLedger = HasNewerLedger(node, backup);
             var conflictingPaths = ListConflictingPaths(node, backup, keepsLedger);
@@ -78,7 +78,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         {
             throw new FaultException(new Fault(NodeFaults.RestoreFailed,
                 $"The restore is not complete: {e.Message.TrimEnd('.')}.", nodeFile,
-                "Remove the cause, and repeat the command as the user that runs the node."));
+                "Fix the cause, and repeat the command as the user that runs the node."));
         }
     }
 
@@ -110,10 +110,11 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
                 "Use the same provider. A restore does not convert a database.");
         if (File.Exists(backup.Ledger) != (node.Hospital?.Privacy is not null))
             throw CreateRefusal(
-                "Only one of backup and node file has a privacy ledger.", $"{nodeFile}: node.hospital.privacy",
-                "Move the node file away. The restore then writes the backup's own.");
+                "Either the backup or the node file has a privacy ledger, but not both.",
+                $"{nodeFile}: node.hospital.privacy",
+                "Move the node file aside, and the restore will write the one from the backup.");
         if (KeepsDatabase && node.Storage.Postgresql is null)
-            throw CreateRefusal("The node has no database on a server.", "--keep-database", "Leave the option out.");
+            throw CreateRefusal("The node has no database on a server.", "--keep-database", "Remove the option.");
         return node;
     }
 
@@ -126,8 +127,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         var hasOtherOwner = File.Exists(identity.KeyFile) && identity.ReadOwner() != manifest.Owner;
         if (hasOtherOwner || settings.GetValueOrDefault("node.role") != EnumNames.Of(manifest.Owner.Role))
             throw CreateRefusal(
-                $"The backup belongs to '{manifest.Owner.Name}', and this node is another member.", nodeFile,
-                "Give the right backup. Or give --config a path in an empty folder.");
+                $"The backup belongs to '{manifest.Owner.Name}', but this node is a different member.", nodeFile,
+                "Specify the correct backup, or point --config to a path in an empty folder.");
     }
 
     private void RestoreSetting(string copy, string path)
@@ -156,7 +157,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         if (LedgerContainsHead(backup.Ledger, currentLedger.Head) || currentLedger.Spent == default)
             return false;
         throw CreateRefusal(
-            $"This ledger has spent {currentLedger.Spent}, and has other records than that of the backup.", path,
+            $"This ledger has spent {currentLedger.Spent}, and its records differ from those in the backup.", path,
             "Move it to an archive, and repeat the command. If it belongs to the same patients, add this amount to the "
                 + "reconciliation with --epsilon and --delta.");
     }
@@ -165,8 +166,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     {
         if (node.Storage.Postgresql is { } server && !KeepsDatabase && !PostgresDatabase.IsEmpty(server))
             throw CreateRefusal($"The database '{server.Database}' has tables.", server.Place,
-                "If it has survived, add --keep-database. Else stop all of its nodes, "
-                    + "and give them an empty database.");
+                "If it survived, add --keep-database. Otherwise, stop all of its nodes and give them an empty "
+                    + "database.");
         var paths = StateEntries.Select(name => Path.Combine(node.Data, name)).ToList();
         if (node.Hospital?.Privacy is { Ledger: var ledger })
         {
@@ -178,8 +179,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         }
         paths.RemoveAll(path => !Path.Exists(path));
         if (paths.Count > 0 && !MayReplaceState && !new UnfinishedRestore(node.Data).IsMarked)
-            throw CreateRefusal("The node has state already, which may be newer than the backup.", paths[0],
-                "To go back to the backup, add --replace. The present state is then moved aside, not deleted.");
+            throw CreateRefusal("The node already has state, which may be newer than the backup.", paths[0],
+                "To revert to the backup, add --replace. The current state is then moved aside, not deleted.");
         return paths;
     }
 
@@ -237,7 +238,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
             else
                 File.Move(path, target);
         }
-        _notes.Add($"The former state is in {folder}. It may have records that the backup lacks.");
+        _notes.Add($"The previous state is in {folder}. It may have records that the backup lacks.");
     }
 
     private static void CopyIfMissing(string copy, string path)

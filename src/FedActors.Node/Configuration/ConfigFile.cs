@@ -36,7 +36,7 @@ public static class ConfigFile
     private static string KindOf(string path)
     {
         var text = HoconStructure.ReadFile(
-            path, InfrastructureFaults.NodeFileMissing, "Give the path of a node, job or policy file.");
+            path, InfrastructureFaults.NodeFileMissing, "Specify the path of a node, job or policy file.");
         var keys = HoconReader.Of(HoconFile.Parse(text, path).Root.AtKey("root"), "root", path, []).Keys;
         return keys.FirstOrDefault(key => key is "node" or "job" or "policy" or "study" or DictionaryFile.Key)
             ?? throw new FaultException(new Fault(

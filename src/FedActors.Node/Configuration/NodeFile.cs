@@ -86,7 +86,8 @@ public static class NodeFile
         if (IPEndPoint.TryParse(text, out var address) && address.Port > 0)
             return address;
         node.Report(InfrastructureFaults.AddressMalformed, $"'{text}' is not an IP address with a port.", "monitoring",
-            "Write an address of this machine in quotes, such as \"10.0.0.5:7076\". \"0.0.0.0:7076\" is all of them.");
+            "Write an address of this machine in quotes, such as \"10.0.0.5:7076\". \"0.0.0.0:7076\" listens on all "
+                + "addresses.");
         return null;
     }
 

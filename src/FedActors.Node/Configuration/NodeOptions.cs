@@ -119,8 +119,8 @@ public sealed record HubNodeOptions(
         return conflict is null ? null : new Fault(NodeFaults.PortTakenTwice,
             $"Port {conflict.Key} is set for {string.Join(" and for ", conflict)}.",
             $"{file}: node.hub.{conflict.Last()}",
-            "Write another port. "
-            + "For the management port, auto is one above the hospitals' port, or 7072 if that is below 1024.");
+            "Choose a different port. For the management port, auto is one above the hospitals' port, or 7072 if that "
+            + "is below 1024.");
     }
 
     /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>

@@ -19,7 +19,7 @@ internal sealed class ClockDiagnostics(DoctorReport report, TimeProvider clock)
         if (identity is not null && now < identity.Members.List.Issued - MaxSkew)
             report.Add("clock", Health.Fail,
                 string.Create(CultureInfo.InvariantCulture,
-                $"this machine's time is {now:u}, but the members file was made later, at "
+                $"this machine's time is {now:u}, but the members file was issued later, at "
                     + $"{identity.Members.List.Issued.ToUniversalTime():u}"),
                 HospitalFaults.ClockOff, "Set this machine's clock. Certificates are checked against it.");
         else if (File.Exists(synchronizedFile))

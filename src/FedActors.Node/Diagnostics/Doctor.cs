@@ -36,7 +36,7 @@ public sealed class Doctor(TimeProvider clock, DatasetLoader loadDatasets)
         {
             if (options.FindFaults(read, clock.GetUtcNow()) is [_, ..] faults)
                 throw new FaultException(faults);
-            return $"'{read.Name}' in '{read.Members.List.Federation}', members file of version {read.Roster.Version} "
+            return $"'{read.Name}' in '{read.Members.List.Federation}', members file version {read.Roster.Version} "
                 + $"with {read.Roster.Hospitals.Length} hospitals, fingerprint {read.Roster.Federation}";
         });
         if (identity is not null)
@@ -84,7 +84,7 @@ public sealed class Doctor(TimeProvider clock, DatasetLoader loadDatasets)
         var keys = string.Join(", ", StartupSettings.ListUnusedChanges(options));
         if (keys.Length > 0)
             throw new FaultException(new Fault(NodeFaults.RestartNeeded,
-                $"The running node still uses the former values of {keys}.", options.File, "Restart the node."));
+                $"The running node still uses the previous values of {keys}.", options.File, "Restart the node."));
         return "it uses this node file";
     }
 }

@@ -78,7 +78,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             report.Add(check, Invariant($"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}"));
         else
             report.Add(check, Health.Fail, "its snapshot is missing", DataFaults.SnapshotLost,
-                "Restore the folder snapshots, or run 'fedactors study renew'.");
+                "Restore the snapshots folder, or run 'fedactors study renew'.");
         if (OptOutList.FindChange(node, approval) is { } change)
             report.Warn(check, change);
     }
@@ -89,7 +89,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
         var result = await EnvironmentCheck.RunAsync(environment, CancellationToken.None);
         var isForScripts = environment.Name != "default" && EnvironmentRules.FindObstacle(environment) is null;
         if (result.Fault is not null && isForScripts)
-            report.Add(check, "for scripts only, because it lacks PyTorch or a reader of images");
+            report.Add(check, "for scripts only, because it lacks PyTorch or an image reader");
         else if (result.Fault is { } fault)
             report.Fail(check, fault);
         else if (EnvironmentCheck.HasSandbox)

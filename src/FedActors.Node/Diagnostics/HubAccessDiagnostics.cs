@@ -68,7 +68,8 @@ internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalOptions 
         catch (HubException problem) when (problem.Fault.Number == JobFaults.HubNotReady)
         {
             report.Add("access to the hub", Health.Warn, $"{hub} accepts this site, but does not lead the hub",
-                JobFaults.HubNotReady, "Nothing, if another node of the hub leads. Otherwise try again in a moment.");
+                JobFaults.HubNotReady,
+                    "No action is needed if another hub node is the leader. Otherwise, try again in a moment.");
         }
         catch (HubException trouble)
         {

@@ -91,9 +91,9 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
         }
         catch (TaskCanceledException)
         {
-            report.Add("management port", Health.Fail, $"The node runs, but does not answer on {endpoint}.",
+            report.Add("management port", Health.Fail, $"The node is running, but does not respond on {endpoint}.",
                 InfrastructureFaults.EndpointUnreachable,
-                "Read the node's log. If the node is frozen, start it again.");
+                "Read the node's log. If the node is frozen, restart it.");
         }
     }
 }

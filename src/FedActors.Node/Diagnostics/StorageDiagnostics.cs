@@ -33,7 +33,7 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         {
             report.Fail("data folder", new Fault(FileFaults.OutputUnwritable,
                 $"The folder cannot be written: {e.Message.TrimEnd('.')}.",
-                nodeOptions.Data, "Set node.data to a folder that this user may write."));
+                nodeOptions.Data, "Set node.data to a folder that this user can write to."));
         }
         return isRunning;
     }
@@ -45,8 +45,8 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         var free = new DriveInfo(Path.GetFullPath(nodeOptions.Data)).AvailableFreeSpace;
         var what = string.Create(CultureInfo.InvariantCulture,
             $"{free / (double)(1 << 30):F1} GiB free for the data folder");
-        const string fix = "Free some disk space. If the disk is full, the node stops its work until there is space. "
-            + "No data are lost.";
+        const string fix = "Free up disk space. If the disk is full, the node stops working until there is space. No "
+            + "data are lost.";
         if (free < LowFreeBytes)
             report.Add("disk", free < MinFreeBytes
                 ? Health.Fail
@@ -92,8 +92,8 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
                     $"The journal has journal_mode = {mode} and synchronous = {synchronous}. With these settings, "
                         + "a power failure could lose committed data.",
                     file,
-                    "Start the node, which corrects the settings. If this error comes back, another program "
-                        + "changes the file."));
+                    "Start the node, which corrects the settings. If this error persists, another program is changing "
+                        + "the file."));
             if (isRunning)
                 return "SQLite in WAL mode, every commit is flushed; contents not checked while the node runs";
             var check = Query(connection, "PRAGMA quick_check(1)");
@@ -106,7 +106,7 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         {
             throw new FaultException(new Fault(FileFaults.JournalFailed,
                 $"The journal cannot be read: {e.Message.TrimEnd('.')}.",
-                file, "Check whether another program uses the file, and whether this user may write it."));
+                file, "Check whether another program is using the file, and whether this user can write to it."));
         }
     }
 

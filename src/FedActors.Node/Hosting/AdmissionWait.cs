@@ -21,7 +21,7 @@ internal static class AdmissionWait
         while (await FindObstacleAsync(options, folder, clock, cancellationToken) is { } obstacle)
         {
             if (obstacle != logged)
-                log.LogWarning("The node waits for its admission. {Fault}", obstacle);
+                log.LogWarning("The node is waiting for admission. {Fault}", obstacle);
             logged = obstacle;
             await Task.Delay(Interval, clock, cancellationToken);
         }

@@ -90,7 +90,7 @@ internal sealed class NodeHost : IAsyncDisposable
         }
         if (node._hasFailed)
             throw new FaultException(new Fault(
-                InfrastructureFaults.NodeEnded, "The node stopped because of an error. Start the node again.",
+                InfrastructureFaults.NodeEnded, "The node stopped because of an error. Restart it.",
                 options.File,
                 "Read the warnings above for the cause. If the hub closed the connection, read the hub's log."));
     }

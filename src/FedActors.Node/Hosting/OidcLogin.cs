@@ -52,7 +52,7 @@ internal sealed class OidcLogin : ConsoleLogin
         {
             throw new FaultException(new Fault(ConsoleFaults.ConsoleUnavailable,
                 "The console's certificate or its key cannot be read.", Where,
-                "Give two PEM files that belong together."));
+                "Specify a certificate and its matching key as two PEM files."));
         }
     }
 
@@ -79,7 +79,7 @@ internal sealed class OidcLogin : ConsoleLogin
         foreach (var scope in _options.Scopes.Prepend("openid").Distinct())
             provider.Scope.Add(scope);
         provider.Events.OnTicketReceived = Admit;
-        provider.Events.OnRemoteFailure = _ => throw Refuse("The login at your provider has failed.");
+        provider.Events.OnRemoteFailure = _ => throw Refuse("Login with your identity provider failed.");
     });
 
     // A form's content would be lost on the way through the provider.

@@ -118,7 +118,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         catch (FaultException e)
         {
             if (_problem != e.Faults[0].Number)
-                log.LogWarning("A change of the policy or the opt-outs cannot be noted yet: {Fault}", e.Faults[0]);
+                log.LogWarning("A change of the policy or the opt-outs cannot be recorded yet: {Fault}", e.Faults[0]);
             _problem = e.Faults[0].Number;
         }
     }
@@ -129,7 +129,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         if (_lastLoggedEntry != 0 && decisions.Count > 0
             && !decisions.Exists(notedDecision => notedDecision.Entry == _lastLoggedEntry))
         {
-            log.LogWarning("The book has no decision in entry {Entry}, which was logged last. So all decisions are "
+            log.LogWarning("The book has no decision in entry {Entry}, which was logged last, so all decisions are "
                 + "logged again", _lastLoggedEntry);
             _lastLoggedEntry = 0;
         }

@@ -35,7 +35,7 @@ internal sealed class RequestGuard(RequestDelegate next, NodeOptions options, IL
             var fault =
                 new Fault(InternalFaults.Unexpected, $"An unexpected error occurred: {UnexpectedError.Locate(e)}.",
                 $"management endpoint: {context.GetEndpoint()?.DisplayName}",
-                "Try again. If the error comes back, please report it.");
+                "Try again. If the error persists, please report it.");
             log.LogError("{Fault}", fault);
             var failure = new FaultException(fault);
             await RefuseAsync(context, failure, StatusCodes.Status500InternalServerError);
@@ -62,7 +62,7 @@ internal sealed class RequestGuard(RequestDelegate next, NodeOptions options, IL
             if (command.IsChange || !command.Arguments.Any(argument => argument.Name == name))
                 throw NotUnderstood($"'{request.Path}' has no argument '{name}' in its query.", ListArguments(command));
             if (values.Count > 1)
-                throw NotUnderstood($"The argument '{name}' is repeated.", "Give each argument once.");
+                throw NotUnderstood($"The argument '{name}' is repeated.", "Pass each argument once.");
         }
     }
 

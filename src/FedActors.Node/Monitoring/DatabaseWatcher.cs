@@ -44,7 +44,7 @@ internal sealed class DatabaseWatcher(HubRole hub, ActorSystem system) : Backgro
             }
             while (await timer.WaitForNextTickAsync(stoppingToken) && await ProbeAsync(database) is not null);
             StorageHealth.Of(system).RecordSuccessfulRead();
-            system.Log.Info("This node reaches the database again");
+            system.Log.Info("This node can reach the database again");
         }
     }
 

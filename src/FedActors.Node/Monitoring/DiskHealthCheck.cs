@@ -14,7 +14,7 @@ internal sealed class DiskHealthCheck(NodeOptions options) : FaultHealthCheck
         if (free < StorageDiagnostics.MinFreeBytes)
             faults.Add(new Fault(
                 InfrastructureFaults.DiskLow, $"Only {free >> 20} MiB are free for the data folder.", options.Data,
-                "Free some disk space. The node then continues by itself."));
+                "Free up disk space, and the node will continue automatically."));
         return Task.CompletedTask;
     }
 }

@@ -20,7 +20,7 @@ internal sealed class HubHealthCheck(HubRole hub, ActorSystem system, TimeProvid
     {
         if (hub.Address is { Port: var port } && !IsOpen(port))
             faults.Add(new Fault(JobFaults.HubNotReady, $"Hospitals cannot connect: port {port} is closed.", "",
-                "Start the node again."));
+                "Restart the node."));
         // Without its database, the job scheduler does not answer.
         if (await DatabaseProbe.FindFaultAsync(hub.Database, system, cancellationToken) is { } problem)
         {

@@ -50,7 +50,7 @@ internal sealed class NodeGauges(
         _meter.CreateObservableGauge("fedactors.members.expiry.timestamp",
             () => identity.Members.List.Expires.ToUnixTimeSeconds(), "s", "When this node's members file expires.");
         _meter.CreateObservableGauge("fedactors.waiting", () => MeasureNeeds(waiting => waiting.Count), null,
-            "The approvals that wait for the data officer, or the jobs that wait or are stuck at the hub.");
+            "The approvals that are waiting for the data officer, or the jobs that are waiting or stuck at the hub.");
         _meter.CreateObservableGauge("fedactors.waiting.longest", () => MeasureNeeds(waiting =>
             waiting.Select(alert => (clock.GetUtcNow() - alert.Since).TotalSeconds).DefaultIfEmpty().Max()), "s",
             "How long the oldest of them has waited.");

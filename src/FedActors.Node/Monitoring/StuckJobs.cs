@@ -43,8 +43,8 @@ internal sealed class StuckJobs(NodeOptions node, HubRole hub, TimeProvider cloc
             return null;
         var name = job.Name;
         return new Alert(Job, name, since,
-            Invariant($"Job {name} has committed no aggregation since {since:u}. ")
-            + $"'fedactors rounds explain --job {name}' says why.")
+            Invariant($"Job {name} has committed no aggregation since {since:u}. 'fedactors rounds explain --job ")
+            + Invariant($"{name}' shows why."))
         {
             IsDue = isDue,
         };

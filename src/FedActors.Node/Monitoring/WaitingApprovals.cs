@@ -25,15 +25,15 @@ internal sealed class WaitingApprovals(NodeOptions node, TimeProvider clock) : I
         var name = review.Plan.Name;
         if (review.NeedsDecision)
             yield return new Alert(Study, name, review.Study.Versions[^1].At,
-                $"Study {name} of {review.Study.Newest.Author} waits for the data officer. {advice}");
+                $"Study {name} of {review.Study.Newest.Author} is waiting for the data officer. {advice}");
         foreach (var job in review.WaitingJobs)
             yield return new Alert(Job, job.Name, job.ReceivedAt,
-                $"The job {job.Name} of {job.Signed.Author} waits for the data officer. {advice}");
+                $"Job {job.Name} of {job.Signed.Author} is waiting for the data officer. {advice}");
         foreach (var job in review.HeldJobs)
             yield return new Alert(Job, job.Name, job.Held!.At,
-                $"The result of job {job.Name} waits for the data officer. {advice}");
+                $"The result of job {job.Name} is waiting for the data officer. {advice}");
         foreach (var incident in review.Incidents.Where(incident => incident.Acknowledgement is null))
             yield return new Alert(Incident, name, incident.At,
-                $"{incident.Headline}. It waits for the data officer. {advice}");
+                $"{incident.Headline}. It is waiting for the data officer. {advice}");
     }
 }

@@ -32,7 +32,7 @@ internal sealed class Webhook(
             if (failure is not null && failure != lastFailure)
                 log.LogWarning("{Fault}", new Fault(NodeFaults.WebhookFailed,
                     $"The node cannot send to its webhook: {failure}.", "node.webhook",
-                    "The node tries again each minute."));
+                    "The node retries every minute."));
             lastFailure = failure;
             await Task.Delay(failure is null ? Pause : PauseAfterFailure, clock, stoppingToken);
         }
@@ -66,7 +66,7 @@ internal sealed class Webhook(
             return e switch
             {
                 HttpRequestException request => $"{request.HttpRequestError}",
-                FaultException fault => $"The node cannot tell what waits ({fault.Faults[0].Code})",
+                FaultException fault => $"The node cannot tell what is pending ({fault.Faults[0].Code})",
                 _ => e.GetType().Name,
             };
         }

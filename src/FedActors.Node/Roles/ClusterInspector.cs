@@ -104,7 +104,7 @@ internal sealed class ClusterInspector(HubNode self, HubClusterOptions? options,
                 InfrastructureFaults.ClusterLinkBroken, "It is running, but has not rejoined the cluster.", "",
                 "Ask again in half a minute. If a link is blocked, the node will then name it.");
         return new Fault(InfrastructureFaults.ClusterLinkBroken, "It has not joined the cluster.", "",
-            "Check that the node runs, and read its log. A hospital that uses HTTPS does not need to be listed.");
+            "Check that the node is running, and read its log. A hospital that uses HTTPS does not need to be listed.");
     }
 
     private IEnumerable<HubNode> ListOtherSeedNodes() =>

@@ -30,7 +30,7 @@ internal sealed class DataFolder(NodeOptions options, MemberIdentity identity) :
         {
             PrivateFile.EnsureFolder(folder);
             var held = FolderLock.TryAcquire(folder) ?? throw new FaultException(new Fault(
-                HospitalFaults.NodeFolderInUse, "Another node uses this folder.",
+                HospitalFaults.NodeFolderInUse, "Another node is using this folder.",
                 folder, "Give each node its own data folder, or stop the other node."));
             StartupSettings.Remember(options);
             return held;
@@ -39,7 +39,7 @@ internal sealed class DataFolder(NodeOptions options, MemberIdentity identity) :
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                     $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
-                    folder, "Set node.data to a folder that this user may write."));
+                    folder, "Set node.data to a folder that this user can write to."));
         }
     }
 }

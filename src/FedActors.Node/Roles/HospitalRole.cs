@@ -255,10 +255,10 @@ internal sealed class HospitalRole : INodeRole
         foreach (var job in jobs.Where(job => File.Exists(store.NameFile(job.Name, JobFileKind.Keys))))
         {
             if (authorizer.Evaluate(job.Hash) is { Verdict: not Verdict.Approved } answer)
-                _log.Warning("Job {Job} is unfinished, and this hospital does not go on with it: {Reason}",
+                _log.Warning("Job {Job} is unfinished, and this hospital will not continue it: {Reason}",
                     job.Name, answer);
             else
-                _log.Info("Job {Job} is unfinished, and can go on with FedActors {Version} at this hospital",
+                _log.Info("Job {Job} is unfinished, and can continue with FedActors {Version} at this hospital",
                     job.Name, SoftwareVersion.Text);
         }
     }

@@ -41,8 +41,8 @@ internal sealed class HubRole : INodeRole
         _identity = identity;
         _clock = clock;
         foreach (var hospital in _hub.Cluster?.Hospitals.Except(_identity.Roster.Hospitals) ?? [])
-            log.LogWarning("node.hub.cluster.hospitals names {Hospital}, which is not admitted. It can join as soon as "
-                + "the office admits it", hospital);
+            log.LogWarning("node.hub.cluster.hospitals lists {Hospital}, which has not been admitted. It can join as "
+                + "soon as the office admits it", hospital);
         folder.Claim();
         if (_hub.Cluster is { } cluster && !cluster.Roles.Contains(ClusterRole.Coordinating))
             return;

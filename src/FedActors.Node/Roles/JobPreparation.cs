@@ -30,7 +30,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
 
     private static readonly Fault InTransitFault = new(JobFaults.FilesInTransit,
         "This hospital is still receiving or checking the job's files.", "",
-        "If their upload was interrupted, their author must repeat her command.");
+        "If their upload was interrupted, their author must repeat the command.");
 
     private static readonly Fault AboveLimitFault = new(JobFaults.FilesAboveLimit,
         "The files of this author's unapproved jobs exceed maximum-unapproved-files in this hospital's policy.", "",
@@ -95,7 +95,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                log.Error("The files of jobs cannot be kept: {Reason}", e.Message);
+                log.Error("Job files cannot be stored: {Reason}", e.Message);
             }
         }
     }

@@ -28,7 +28,7 @@ internal sealed class PolicyWatcher(string path, HospitalPrivacyOptions first, I
             if (_current.PolicyFault is { } fault)
                 log.Error("This hospital releases nothing until its policy file is corrected: {Fault}", fault);
             else if (_hasRead)
-                log.Info("The policy in {File} has changed, and counts from now on", path);
+                log.Info("The policy in {File} has changed and is now in effect", path);
             _text = text;
             _hasRead = true;
             return _current;
@@ -58,7 +58,7 @@ internal sealed class PolicyWatcher(string path, HospitalPrivacyOptions first, I
             throw new FaultException(new Fault(HospitalFaults.PolicyUnusable,
                 $"The scope has changed, but the node's ledger belongs to '{_current.Policy.Scope}'.",
                 $"{path}: policy.scope",
-                "Write the old scope again. Another scope needs its own ledger, and a restart."));
+                "Restore the previous scope. A different scope needs its own ledger and a restart."));
         }
         catch (FaultException e)
         {

@@ -53,7 +53,7 @@ internal sealed class SplitBrainResolver : ReceiveActor, IWithTimers
         foreach (var index in DowningPolicy.Decide([.. observed], self, _stableAfter))
         {
             if (index == self)
-                _log.Warning("This node does not reach a majority of the hub's seed nodes, so it stops");
+                _log.Warning("This node cannot reach a majority of the hub's seed nodes, so it stops");
             else
                 _log.Warning("{Node} is removed from the cluster, because {Self} still cannot reach it",
                     HubCluster.Describe(members[index]), HubCluster.Describe(members[self]));

@@ -97,7 +97,7 @@ public sealed class GuardedAttempt : IDisposable
             throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub names survivors before this upload.");
         RequireEnough(survivors.Hospitals, _inbox.Dealers);
         if (!_survivors.IsEmpty && !_survivors.SequenceEqual(survivors.Hospitals))
-            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of survivors.");
+            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub sent two lists of survivors.");
         _survivors = survivors.Hospitals;
         var sets = ComputeConsistencyHash(View, _inbox.Dealers, _survivors);
         return new Consistency(Id, _keys.Self, key.Sign(sets));
@@ -176,7 +176,7 @@ public sealed class GuardedAttempt : IDisposable
     private Upload AnswerAgain(Inbox inbox)
     {
         if (!inbox.Dealers.SequenceEqual(_inbox!.Dealers) || !inbox.Envelopes.SequenceEqual(_inbox.Envelopes))
-            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two inboxes.");
+            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub sent two inboxes.");
         return _upload!;
     }
 

@@ -55,7 +55,7 @@ public sealed class KeyExchange : IDisposable
         if (Sent?.Generation == generation)
             return Sent;
         if (Sent is not null)
-            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub has sent two lists of members.");
+            throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub sent two lists of members.");
         ValidateAnnouncements(members.Announcements, studyHospitals, self.Roster);
         _announcements = members.Announcements;
         _members = [.. _announcements.Select(announcement => announcement.Hospital)];

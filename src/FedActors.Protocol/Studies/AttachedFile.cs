@@ -41,7 +41,7 @@ public sealed record AttachedFile(string Name, Digest Sha256, long Bytes)
         foreach (var file in files)
         {
             if (file.Name.Length > MaxNameLength || !file.Name.Split('/').All(IsPortable))
-                return $"'{file.Name}' is not a valid name of a file.";
+                return $"'{file.Name}' is not a valid file name.";
             if (file.Bytes is < 0 or > MaxBytes)
                 return $"The file '{file.Name}' must have at most {MaxBytes >> 30} GiB.";
             if (files.Count(file.IsOrContains) > 1)

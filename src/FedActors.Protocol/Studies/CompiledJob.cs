@@ -51,16 +51,16 @@ public sealed record CompiledJob(JobTerms Terms, string Settings)
             throw Refuse("job.name", "The job has no valid name.", "Use 1 to 64 letters, digits, '-', '_' or '.'.");
         if (!HospitalId.IsPlain(Terms.FullName))
             throw Refuse("job.name", $"'{Terms.FullName}' is too long.",
-                "The names of study and job may have 63 characters together.");
+                "The study name and job name can have at most 63 characters in total.");
         if (Terms.StartFrom is { } earlier && (earlier == Terms.Name || !HospitalId.IsPlain(earlier)))
             throw Refuse("job.start-from", $"'{earlier}' is not the name of another job.",
-                "Give the name of the earlier job whose model is the starting point.");
+                "Specify the name of the earlier job whose model is the starting point.");
         if (!HospitalSet.IsSorted(Terms.Participation.Require))
             throw Refuse("job.participation.require", "The hospitals are not sorted, or one is named twice.",
-                "Name each hospital once.");
+                "List each hospital only once.");
         if (AttachedFile.FindMistake(Terms.Files) is { } mistake)
             throw Refuse("job.model", mistake,
-                "Bring fewer or smaller files. Give each its own name of letters, digits, '-', '_' and '.'.");
+                "Attach fewer or smaller files. Give each its own name of letters, digits, '-', '_' and '.'.");
         if (SettingRanges.FindExcess(Terms) is { } key)
             throw Refuse($"job.{key}", $"{key} is out of range.", "See hocon/reference.conf.");
     }

@@ -25,14 +25,14 @@ public sealed record JobTerms(
     [Caption(CaptionAttribute.Elsewhere)]
     public Digest Settings { get; init; }
 
-    [Setting("Seed for the choice of hospitals, the batch order and the first weights. Never for keys, masks or "
+    [Setting("Random seed for hospital selection, batch order and initial weights. It is never used for keys, masks or "
         + "noise.")]
     [Caption("Random seed")]
     public long Seed { get; init; } = 1;
 
-    [Setting("Earlier job whose model is the starting point. Left out: training starts from weights that follow from "
-        + "the seed. Hospitals use the model of an earlier job of the study. A simulation uses the model in the "
-        + "result folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
+    [Setting("Earlier job whose model is the starting point. If omitted, training starts from weights derived from the "
+        + "seed. Hospitals use the model of an earlier job of the study. A simulation uses the model in the result "
+        + "folder next to its own. Both jobs need the same model and features.", Example = "\"breast-tumour\"")]
     [Caption("Uses the model of job")]
     public string? StartFrom { get; init; }
 
@@ -40,8 +40,8 @@ public sealed record JobTerms(
     [Caption(CaptionAttribute.Elsewhere)]
     public ImmutableArray<AttachedFile> Files { get; init; } = [];
 
-    [Setting("Longest time of each phase but the training: keys, masked updates, signatures, unmasking. "
-        + "The time begins again while a large update or sum makes progress.",
+    [Setting("Timeout for each phase other than training: keys, masked updates, signatures and unmasking. The timer "
+        + "restarts while a large update or sum is making progress.",
         Section = "secure-aggregation", Default = "60s", Minimum = 0.1, Maximum = SettingAttribute.Day)]
     [Caption("Aggregation phase timeout")]
     public TimeSpan PhaseDeadline { get; init; } = TimeSpan.FromMinutes(1);

@@ -18,7 +18,7 @@ namespace FedActors.Protocol.Studies;
 /// </summary>
 public sealed class ParsingBudget(ParsingLimit limit)
 {
-    private const string NeedsMemory = "Reading it needs too much memory.";
+    private const string NeedsMemory = "Reading it takes too much memory.";
     private const string NeedsTime = "Reading it takes too long.";
     private const string IsDeep = "An expression has too many terms or nested levels, with those of its variables.";
 

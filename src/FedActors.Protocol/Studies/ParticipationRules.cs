@@ -41,7 +41,7 @@ public sealed record ParticipationRules
     [Caption("Attempts per round")]
     public int Attempts { get; init; } = 3;
 
-    [Setting("How long an exact job waits for an absent hospital. Then it fails and names the hospital.",
+    [Setting("How long an exact job waits for an absent hospital before it fails and names the hospital.",
         Default = "30m", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
     [Caption("Wait for an offline hospital")]
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(30);

@@ -76,9 +76,9 @@ public sealed record ResultEvidence(
             return null;
         return new Fault(StudyFaults.ResultNotSigned,
             $"Too few hospitals have confirmed this result: {signers}. It needs {needed}.", "",
-            "Run the job again under another name, while its hospitals are connected.");
+            "Run the job again under a new name while its hospitals are connected.");
     }
 
     private static Fault Forged(string what) => new(StudyFaults.SignatureWrong, what, SignatureFile.Name,
-        "Do not use the result. Export it again, and tell the federation's office if the fault stays.");
+        "Do not use the result. Export it again, and tell the federation's office if the error persists.");
 }

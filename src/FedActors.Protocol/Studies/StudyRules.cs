@@ -44,9 +44,9 @@ public static class StudyRules
             yield return fault;
         if (!plan.People.All(HospitalId.IsPlain) || !plan.People.Contains(study.Author))
             yield return OutOfRange(
-                "people", $"List the researchers by their names, among them {UntrustedText.Sanitize(study.Author)}.");
+                "people", $"List the researchers by name, including {UntrustedText.Sanitize(study.Author)}.");
         if (plan.Hospitals.IsEmpty || !plan.Hospitals.SequenceEqual(plan.Hospitals.Distinct().Order()))
-            yield return OutOfRange("hospitals", "Name each hospital once. 'fedactors datasets list' shows them.");
+            yield return OutOfRange("hospitals", "List each hospital only once. 'fedactors datasets list' shows them.");
         if (plan.Columns.Length is 0 or > MaxColumns || plan.Columns.Any(column => column.TrimEnd('*').Contains('*')))
             yield return OutOfRange(
                 "columns", Invariant($"List 1 to {MaxColumns:#,0} columns. A name may end with *, as in \"f*\"."));
@@ -97,7 +97,7 @@ public static class StudyRules
     {
         if (plan.Explore is { Jobs: < 0 or > MaxJobs } or { Jobs: > 0, Analyses.IsEmpty: true }
             || !plan.Explore.Analyses.All(HospitalId.IsPlain))
-            yield return OutOfRange("explore", $"Name analyses, and up to {MaxJobs} jobs.");
+            yield return OutOfRange("explore", $"List the analyses, and allow up to {MaxJobs} jobs.");
         if (plan is { UnplannedJobs: < 0 or > MaxJobs } or { UnplannedJobs: > 0, Budget: null })
             yield return OutOfRange("privacy.unplanned-jobs", $"Give the study a budget, and up to {MaxJobs} jobs.");
     }
@@ -112,7 +112,7 @@ public static class StudyRules
         var lacksReason = plan.Version > 1 && string.IsNullOrWhiteSpace(plan.Reason);
         if (plan.Version < 1 || lacksReason || plan.Reason.Length > UntrustedText.MaxLength)
             yield return OutOfRange(
-                "reason", $"Say in 1 to {UntrustedText.MaxLength} characters why the study changes.");
+                "reason", $"Explain in 1 to {UntrustedText.MaxLength} characters why the study changes.");
     }
 
     private static IEnumerable<Fault> CheckDefinitions(StudyPlan plan)

@@ -19,11 +19,11 @@ public static class StudyVersions
         var plan = next.Plan;
         if (plan.Version <= last.Version)
             return new Fault(
-                JobFaults.StudyNameTaken, $"There is a study '{last.Name}' already, in version {last.Version}.",
-                "study.name", "To change your own study, run 'fedactors study amend'. Else choose another name.");
+                JobFaults.StudyNameTaken, $"A study '{last.Name}' already exists, in version {last.Version}.",
+                "study.name", "To change your own study, run 'fedactors study amend'. Otherwise, choose another name.");
         if (!last.People.Contains(next.Author))
-            return new Fault(JobFaults.NotInStudy, $"The study does not name {next.Author}.", "study.people",
-                "Only one of its people can change it.");
+            return new Fault(JobFaults.NotInStudy, $"The study does not list {next.Author}.", "study.people",
+                "Only one of the study's researchers can change it.");
         if (last.HasEnded(now))
             return new Fault(StudyFaults.StudyEnded, last.DescribeEnd(), "study.name", "Propose a new study.");
         if (plan.IsRetracted)
@@ -31,7 +31,7 @@ public static class StudyVersions
         if (plan.Dataset != last.Dataset)
             return Refuse("dataset", "An amendment cannot change the dataset.", "Propose a new study.");
         if (known.Count >= Max)
-            return Refuse("name", $"The study has {Max} versions already.", "Propose a new study.");
+            return Refuse("name", $"The study already has {Max} versions.", "Propose a new study.");
         if (FindDoubleName([.. known.Select(version => version.Plan), plan]) is { } name)
             return Refuse(
                 "variables", UntrustedText.Sanitize($"'{name}' would be both a column and a variable of the study."),
@@ -79,7 +79,7 @@ public static class StudyVersions
         var name = redefined.Name;
         return Refuse(
             UntrustedText.Sanitize($"{key}.{name}"),
-            UntrustedText.Sanitize($"An earlier version defines '{name}' otherwise."),
+            UntrustedText.Sanitize($"An earlier version defines '{name}' differently."),
             "A name keeps its definition and its label. Give the new definition another name.");
     }
 

@@ -153,7 +153,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
     {
         var localPredictions = alone.Select(evaluatedModel => evaluatedModel.Rows).OfType<Predictions>().ToList();
         if (localPredictions.Count == 0)
-            return CreateFailedMetrics("No hospital has a model of its own.");
+            return CreateFailedMetrics("No hospital has a local model.");
         if (model.Metadata.Network?.Mask is not null)
             return CreateFailedMetrics("The masks of several models are not averaged.");
         if (localPredictions.Exists(

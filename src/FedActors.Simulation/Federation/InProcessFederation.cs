@@ -268,8 +268,8 @@ internal sealed class InProcessFederation : IAsyncDisposable
             TAnswer answer => answer,
             SchedulerProtocol.CommandRefused refused => throw CreateRefusalFault(refused),
             _ => throw new FaultException(new Fault(FileFaults.BlobDamaged,
-                "The journal cannot keep or give a model or a result.", "state.db",
-                "See that the disk has room. If the journal is damaged, start over with --fresh.")),
+                "The journal cannot store or retrieve a model or a result.", "state.db",
+                "Check that the disk has free space. If the journal is damaged, start over with --fresh.")),
         };
     }
 
@@ -279,8 +279,8 @@ internal sealed class InProcessFederation : IAsyncDisposable
         if (!refused.Faults[0].Number.IsAnyOf(JobFaults.StudyNameTaken, HubFaults.JobNameTaken))
             return new FaultException(refused.Faults);
         return new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-            "The journal holds a run of another job, or with other settings or other patients.", "state.db",
-            "Give another --out, or --fresh to start over there. To train a finished model further, use "
-                + "job.start-from."));
+            "The journal contains a run of a different job, or one with different settings or patients.", "state.db",
+            "Specify a different folder with --out, or add --fresh to start over. To train a finished model further, "
+                + "use job.start-from."));
     }
 }

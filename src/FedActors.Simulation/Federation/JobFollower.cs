@@ -98,6 +98,6 @@ internal sealed class JobFollower : ReceiveActor
 
     private void FailWithLostJournal(string what) => _end.TrySetException(new FaultException(new Fault(
         FileFaults.JournalFailed, what, "",
-        "See that the folder is writable, has room, and that no other program holds state.db; then run the same "
-            + "command again.")));
+        "Check that the folder is writable and has free space, and that no other program is using state.db. Then run "
+            + "the same command again.")));
 }

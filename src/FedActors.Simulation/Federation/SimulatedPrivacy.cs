@@ -76,7 +76,7 @@ internal sealed class SimulatedPrivacy : IDisposable
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The folder of the hospitals' privacy ledgers cannot be written: {e.Message.TrimEnd('.')}.",
-                folder ?? "", "Give another one with --out."));
+                folder ?? "", "Specify a different folder with --out."));
         }
     }
 

@@ -33,7 +33,7 @@ public static class ImagePage
             .FirstOrDefault(name => table.Find(name) is null) is { } missing)
             throw new FaultException(new Fault(DataFaults.UnknownColumn,
                 $"The page needs the column '{missing}'.", "--report",
-                "Give a table with the names of the images, and with the true outcomes."));
+                "Provide a table with the image file names and the true outcomes."));
         int[] readable = [.. Enumerable.Range(0, table.Rows).Where(row => !double.IsNaN(answers[row * outputs]))];
         var records = PatientRecords.Of(table, readable, [.. Enumerable.Range(0, table.Rows)]).KeepUsable(known);
         var patients = known.Tabulate(records, "the new patients");
@@ -43,7 +43,7 @@ public static class ImagePage
         await painter.FillAsync(gallery, table, records.Rows, cancellationToken);
         if (gallery.IsEmpty)
             throw new FaultException(new Fault(InputFaults.DataFileMissing, "No image can be shown.", "--report",
-                "Name the folder of the images with a second --data. The model must predict yes and no, or classes."));
+                "Specify the image folder with a second --data. The model must predict yes and no, or classes."));
         var metrics = ComparedMetrics.Evaluate(patients.ToPredictions(given), threshold)!;
         return PageRenderer.Render(new LocalImageEvaluation(model.Job, known.Target.Name, metrics, gallery));
     }

@@ -28,7 +28,8 @@ internal sealed class FindingNotes
         var all = _findings.Keys.GroupBy(finding => finding.Text).Select(Write).Order(StringComparer.Ordinal).ToList();
         var notes = all.Take(MaxNotes).ToList();
         if (all.Count > MaxNotes)
-            notes.Add(Invariant($"The checks have {all.Count - MaxNotes:#,0} more findings at single hospitals."));
+            notes.Add(
+                Invariant($"The checks produced {all.Count - MaxNotes:#,0} more findings at individual hospitals."));
         return notes;
     }
 

@@ -23,7 +23,8 @@ namespace FedActors.Simulation.Patients;
 /// dictionary, and splits off the held-out patients. Use each instance once.</summary>
 internal sealed class JobOpener(JobFile file, SimulationOptions options)
 {
-    private const string LeakageMessage = "This run would test the model on patients that the earlier job trained on.";
+    private const string LeakageMessage =
+        "This run would evaluate the model on patients that the earlier job trained on.";
 
     private readonly List<string> _notes = [];
 
@@ -165,24 +166,25 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         if (!HasHeldOut(table))
             return;
         if (options.Fold is not null)
-            _notes.Add("In a cross-validation, each patient tests once. So the column held_out decides nothing.");
+            _notes.Add(
+                "In cross-validation, every patient is in the test set once, so the column held_out is ignored.");
         else if (options.IsRepeated)
-            _notes.Add("The column held_out decides who tests, so the test patients are the same with every seed. "
-                + "To draw others, leave the column out.");
+            _notes.Add("The column held_out determines the test set, so it is the same for every seed. To draw "
+                + "different test sets, remove the column.");
     }
 
     private TrainedModel ReadSourceModel(string name, JobContext job, Table table)
     {
         var isHoldoutRandom = !HasHeldOut(table);
         if (options.Fold is not null || options.IsRepeated && isHoldoutRandom)
-            throw CreateWarmStartFault(LeakageMessage, "Leave out start-from, or --folds and --repeat.");
+            throw CreateWarmStartFault(LeakageMessage, "Remove either start-from, or --folds and --repeat.");
         var folder = OutputFolder.GetSiblingPath(options.FolderOf(job.ShortName), name);
         var sourceModel = TrainedModel.Read(folder);
         if (sourceModel.ContainsPatientData)
             throw new FaultException(PatientDataMark.CreateFault($"{file.Path}: job.start-from"));
         if (isHoldoutRandom && new ResultFolder(folder).Read()?.Summary.Seed is { } seed && seed != job.Terms.Seed)
             throw CreateWarmStartFault(
-                $"The seed decides who is held out, and the earlier job had another one. {LeakageMessage}",
+                $"The seed determines who is held out, and the earlier job used a different seed. {LeakageMessage}",
                 Invariant($"Set job.seed to {seed}."));
         return sourceModel;
     }

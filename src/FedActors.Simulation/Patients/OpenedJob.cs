@@ -104,8 +104,8 @@ public sealed record OpenedJob(
             throw SkippedFiles.Refuse("every selected row", broken);
         throw new FaultException(new Fault(InputFaults.DataFileMissing,
             $"No selected row has a readable file in '{column}'.", Source.Folders[0],
-            "Name the folder of the images with --data, or in Python with files=. The column must have paths "
-            + "relative to that folder. fedactors.read_image says why a file cannot be read."));
+            "Specify the image folder with --data, or in Python with files=. The column must contain paths relative to "
+            + "that folder. fedactors.read_image reports why a file cannot be read."));
     }
 
     /// <summary>Patients for the job's script.</summary>
@@ -133,9 +133,10 @@ public sealed record OpenedJob(
         var hospitals = Cohort.Hospitals.Length;
         if (FederationSetup.UsesMasks(hospitals))
             return this;
-        const string Same = "So this simulation leaves out masks and signatures. Its sums are the same integers.";
+        const string Same = "This simulation therefore skips masks and signatures, but its sums are the same integers.";
         if (hospitals > FederationSetup.MaxMasked)
-            return this with { Notes = Notes.Add(Invariant($"Masks for {hospitals:#,0} hospitals take long. {Same}")) };
+            return this with { Notes = Notes.Add(
+                Invariant($"Masking is slow with {hospitals:#,0} hospitals. {Same}")) };
         if (Context.Participation.GetMinHospitals() > Thresholds.MinHospitals)
             return this;
         var terms =

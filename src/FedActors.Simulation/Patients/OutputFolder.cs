@@ -38,7 +38,7 @@ public sealed class OutputFolder : IDisposable
             Directory.CreateDirectory(path);
             var held = FolderLock.TryAcquire(path) ?? throw new FaultException(new Fault(
                 DataFaults.OutputInUse, "Another run is writing to this folder.",
-                path, "Wait for it, stop it, or give another folder with --out."));
+                path, "Wait for it to finish, stop it, or specify a different folder with --out."));
             var folder = new OutputFolder(path, held);
             if (fresh)
                 folder.StartAnew();
@@ -49,7 +49,7 @@ public sealed class OutputFolder : IDisposable
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"The folder for the results cannot be written: {e.Message.TrimEnd('.')}.",
-                path, "Give another one with --out."));
+                path, "Specify a different folder with --out."));
         }
     }
 
@@ -97,7 +97,7 @@ public sealed class OutputFolder : IDisposable
         if (WorkFolders.Concat(ResultFolder.ModelFiles).FirstOrDefault(Exists) is { } found)
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                 $"The folder holds '{found}', which is not from a simulation.", path,
-                "Give another folder with --out."));
+                "Specify a different folder with --out."));
 
         bool Exists(string name) => System.IO.Path.Exists(System.IO.Path.Combine(path, name));
     }

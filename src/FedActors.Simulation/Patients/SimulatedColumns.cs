@@ -104,7 +104,7 @@ internal sealed class SimulatedColumns
             ? FindSuspiciousInputs(cohort, [.. implicitInputs.Intersect(selectedColumns)]) : [])
         {
             var remedy = IsInferred(column.Name)
-                ? $"It is not an input. To use it all the same, add it: inputs = [\"*\", \"{column.Name}\"]"
+                ? $"It is not an input. To use it anyway, add it: inputs = [\"*\", \"{column.Name}\"]"
                 : "To leave it out, list the job's inputs";
             notes.Add($"'{column.Name}' {reason}. {remedy}.");
             if (IsInferred(column.Name))
@@ -116,7 +116,7 @@ internal sealed class SimulatedColumns
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
                 string.Join(' ', notes.Skip(firstNewNote).Prepend("No column is left to be an input of the model.")),
                 _where,
-                "Let the query return measurements of the patients beside the target."));
+                "Make the query return patient measurements as well as the target."));
         notes.AddRange(selectedColumns.AsParallel().AsOrdered()
             .Select(column => NumberChecks.FindWarning(column, Table.Rows)).OfType<string>());
         if (!IsDrafted)
@@ -190,7 +190,7 @@ internal sealed class SimulatedColumns
         if (PatientRoles.IsRole(name))
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
                 $"The column '{name}' has a special meaning, and no job can reach it.", key,
-                $"Let the query return it under another name too: {name} AS {name}_code."));
+                $"Make the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
             var columnNames = table.Columns.Select(item => item.Name).Where(text => !PatientRoles.IsRole(text))
@@ -253,7 +253,7 @@ internal sealed class SimulatedColumns
                 && HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is { } identifiesPatients)
                 return identifiesPatients;
             if (column.DistinctValues.Length > MaxLevels)
-                return $"has more than {MaxLevels} different words";
+                return $"has more than {MaxLevels} distinct text values";
             if (hasSingleRows)
                 return null;
             return ColumnChecks.FindPatientIdWarning(column, firstRows)

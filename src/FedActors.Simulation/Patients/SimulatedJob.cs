@@ -113,7 +113,8 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
         if (opened.Cohort.UnassignedRecords.Count > 0)
             notes.Add(
                 Invariant(
-                    $"Patients of no hospital: {opened.Cohort.UnassignedRecords.Count:#,0}. They are not counted."));
+                    $"Patients without a hospital: {opened.Cohort.UnassignedRecords.Count:#,0}. They are not "
+                        + "counted."));
         return new SimulatedJob(opened, [.. notes]);
     }
 }

@@ -73,9 +73,11 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         var data = FederatedData.FromCohort(Cohort, design, opened.Source.Where);
         if (data.EvaluatesOnTrainingSet && options.Fold is not null)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
-                "No patient is held out, so nothing can test the models.", opened.Source.Where, "Choose fewer folds."));
+                "No patient is held out, so the models cannot be evaluated.",
+                opened.Source.Where, "Choose fewer folds."));
         if (data.EvaluatesOnTrainingSet)
-            notes.Add("No patient is held out. All models are tested on training patients, so they look too good.");
+            notes.Add("No patient is held out, so all models are evaluated on training patients and their results are "
+                + "optimistic.");
         if (options.Fold is not null
             && Cohort.Patients - Cohort.CountPatients(Cohort.AssignedRecords) is > 0 and var others)
             return data with { LeftOut = data.LeftOut.Add(new("", others, "no hospital trains on them")) };
@@ -115,7 +117,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
 
         cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
-        notes.Add(Invariant($"{largest.Hospital} trains on {patients:#,0} patients. So this run uses a larger limit. ")
+        notes.Add(Invariant($"{largest.Hospital} trains on {patients:#,0} patients, so this run uses a larger limit. ")
             + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
         var adjustedJob = opened.Context with { Settings = settings with { SecureAggregation = secure } };

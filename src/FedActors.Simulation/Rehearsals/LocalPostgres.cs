@@ -92,8 +92,9 @@ internal sealed class LocalPostgres : IAsyncDisposable
             return folder;
         var reason = await _shell.StandardError.ReadToEndAsync(cancellationToken);
         throw new FaultException(new Fault(SimulationFaults.PostgresUnavailable,
-            $"PostgreSQL has not started: {reason.Trim().ReplaceLineEndings(" ")}", FindBinFolder()!,
-            "Remove the cause. For root, the server runs as the user nobody, who must be able to read this folder."));
+            $"PostgreSQL did not start: {reason.Trim().ReplaceLineEndings(" ")}", FindBinFolder()!,
+            "Fix the cause. When started by root, the server runs as the user nobody, who must be able to read this "
+                + "folder."));
     }
 
     public async ValueTask DisposeAsync()

@@ -26,7 +26,7 @@ internal sealed partial class NodeWarnings(Action<string> say)
             else if (_firstNodes[kind] != node && !_hasExplained)
             {
                 _hasExplained = true;
-                say("  Several nodes give the same warning. It is shown once, and their logs have all.");
+                say("  Several nodes reported the same warning. It is shown only once; see their logs for the rest.");
             }
         }
     }

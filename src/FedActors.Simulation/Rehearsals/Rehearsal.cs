@@ -338,7 +338,7 @@ public sealed class Rehearsal : IAsyncDisposable
         var wasKilled = NodeLog.WasEndedFromOutside(await node.Ended);
         if (restarts > 0 && NodeLog.IsAlreadyRunning(node.Lines))
         {
-            Log($"  Somebody else has started node {node.Name}. The rehearsal will not stop that process.");
+            Log($"  Someone else started node {node.Name}. The rehearsal will not stop that process.");
             return;
         }
         var fault = await ExplainEndAsync(node);
@@ -364,8 +364,8 @@ public sealed class Rehearsal : IAsyncDisposable
             else
             {
                 Log(wasKilled
-                    ? $"  {fault.What} The job waits for it, so it is started again."
-                    : $"  Node {node.Name} has lost the cluster, and is started again. Its log says why.");
+                    ? $"  {fault.What} The job is waiting for it, so it is being restarted."
+                    : $"  Node {node.Name} lost contact with the cluster and is being restarted. Its log says why.");
                 _ = WatchNodeAsync(_federation.Start(launch, StartNode), launch, restarts + 1, cancellationToken);
             }
         }

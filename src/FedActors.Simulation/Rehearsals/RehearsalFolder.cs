@@ -35,7 +35,7 @@ public static class RehearsalFolder
         if (foreign.FirstOrDefault(name => Path.Exists(Path.Combine(path, name))) is { } found)
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
                 $"The folder holds '{found}', which is not from a rehearsal.", path,
-                "Give another folder with --out."));
+                "Specify a different folder with --out."));
         var folder = OutputFolder.Open(path, fresh: false);
         File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");
         new ResultFolder(path).DeleteResult();

@@ -47,6 +47,6 @@ public sealed record RehearsalMemory(int Hospitals, long Cells, long UpdateLengt
             Invariant($"A rehearsal of {Hospitals:#,0} hospitals needs about {needed / Megabyte:#,0} MB of memory. ")
                 + Invariant($"This machine has {freeBytes / Megabyte:#,0} MB free, ")
                 + Invariant($"which is enough for {fitting:#,0} hospitals."),
-            where, "Select fewer hospitals in the query. Or use 'fedactors simulate', which needs only one process.");
+            where, "Select fewer hospitals in the query, or use 'fedactors simulate', which needs only one process.");
     }
 }

@@ -70,7 +70,8 @@ internal sealed class Comparison : IDisposable
     {
         if (CanRepeat())
         {
-            _observer.Note("The finished run here has fewer rounds or another evaluation, so its rounds are repeated.");
+            _observer.Note(
+                "The finished run here has fewer rounds or a different evaluation, so its rounds are repeated.");
             Folder.Empty();
         }
 
@@ -131,7 +132,7 @@ internal sealed class Comparison : IDisposable
         _results.WriteModel(_roundLog.Lines, model with { Graph = _job.Opened.File.Graph });
         _results.WriteResult(result);
         if (_baselines is { IsCompleted: false })
-            _observer.Note("The model is saved. The models for the comparison are not ready yet.");
+            _observer.Note("The model is saved, but the comparison models are not ready yet.");
 
         var testPredictions =
             await TestPredictions.RunAsync(_job, model.Weights, Folder.TrainerFolder, cancellationToken);
@@ -211,7 +212,7 @@ internal sealed class Comparison : IDisposable
     {
         if (_baselines is not null)
             return _baselines;
-        _observer.Note("The model is saved. For the comparison, the simulation now trains the other models.");
+        _observer.Note("The model is saved. The simulation is now training the comparison models.");
         return BaselineRuns.StartAsync(_job, _threshold, Folder.TrainerFolder, cancellationToken);
     }
 
@@ -228,8 +229,9 @@ internal sealed class Comparison : IDisposable
                 + "from the one that the hospitals report in result.json.";
         if (result is { AllHaveTrained: true, Metrics: null }
             && _job.Cohort.Hospitals.Any(hospital => hospital.Test.Count > 0))
-            yield return "The federated model has also trained on the hospitals' test patients, as it would on real "
-                + "nodes. So its figures here look too good. For a fair test, set evaluation.always-hold-out = on.";
+            yield return "The federated model was also trained on the hospitals' test patients, as it would on real "
+                + "nodes, so its figures here are optimistic. For a fair evaluation, set evaluation.always-hold-out = "
+                + "on.";
         if (result.KeptRound is { } keptRound)
             yield return Invariant($"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.");
         if (!testPredictions.All.UndeclaredMetrics.IsEmpty)

@@ -37,7 +37,7 @@ internal sealed class RoundLog(
                 break;
             // Each start of a simulation has new keys.
             case FederationProgress.AttemptLost attempt when attempt.Number == SumFaults.SecaggSecretsLost:
-                observer.Note($"Aggregation {attempt.Id.Round} was interrupted, so it begins again.");
+                observer.Note($"Aggregation {attempt.Id.Round} was interrupted, so it is being repeated.");
                 break;
             case FederationProgress.AttemptLost attempt:
                 observer.Note($"{attempt.Number.Code()}: aggregation {attempt.Id.Round}, attempt {attempt.Id.Attempt} "

@@ -24,7 +24,7 @@ namespace FedActors.Simulation.Runs;
 internal static class RunMetrics
 {
     private const string NoEvaluationMessage =
-        "The script sent no predictions and no declared metric, so nobody knows how good the model is. "
+        "The script sent no predictions and no declared metric, so the model's quality is unknown. "
             + "docs/research/scripts.md shows how to send them.";
 
     /// <summary>The content of <c>summary.json</c>, without warnings.</summary>

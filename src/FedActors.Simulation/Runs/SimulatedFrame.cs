@@ -30,11 +30,11 @@ public static class SimulatedFrame
         var name = ChooseName(source, study, frame);
         var file = source.Rename(name).Open(study);
         if (file.HasQuery)
-            progress.Note("The data frame takes the place of job.data.query, so any WHERE in it has no effect.");
+            progress.Note("The data frame replaces job.data.query, so any WHERE in it has no effect.");
         else if (HasDataSettings(source))
-            progress.Note("The data frame takes the place of job.data, so the keys of that section are ignored.");
+            progress.Note("The data frame replaces job.data, so the keys of that section are ignored.");
         if (request.ReplacesDictionary())
-            progress.Note("The simulation's dictionary takes the place of job.dictionary.");
+            progress.Note("The simulation's dictionary replaces job.dictionary.");
         var folder = Path.GetFullPath(Path.Combine(request.Folder, name));
         var options = new SimulationOptions(source.Path, DataDirectory: null, folder, [], Fresh: false)
         {

@@ -54,7 +54,7 @@ public static class StudySimulation
         if (earlier.Find(outcome => outcome.Job == name) is not { } source)
             return job;
         if (source.Result is null)
-            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' has failed.",
+            throw new FaultException(new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' failed.",
                 $"{job.JobFile}: job.model.from", "Correct that job first."));
         var folder = HoconWriter.FormatText(Path.GetFullPath(source.Folder));
         return job with { Overrides = job.Overrides.Add(new("job.model.from", folder)) };

@@ -45,19 +45,19 @@ public sealed class UnseenHospitals
     internal UnseenHospitals(SimulatedJob job, SimulationOptions options, IRunObserver observer, TrainFold train)
     {
         _fullTraining = job.Training ?? throw CreateFault("The job trains no model.",
-            "Leave out the option. A regression has the key leave-one-hospital-out.");
+            "Remove the option. For a regression, use the key leave-one-hospital-out.");
         _options = options;
         _observer = observer;
         _train = train;
         if (options.Fold is not null)
-            throw CreateFault("Each hospital tests with all its patients, so --folds would change nothing there.",
-                "Leave out one of the two options.");
+            throw CreateFault("Each hospital evaluates on all its patients, so --folds would change nothing there.",
+                "Remove one of the two options.");
         if (_fullTraining.Run.Context.Terms.StartFrom is { } sourceJob)
             throw CreateFault($"The job starts from the model of '{sourceJob}', which may have seen every hospital.",
-                "Leave out start-from, or the option.");
+                "Remove either start-from or the option.");
         if (_fullTraining.Model.Metadata.Design.Columns.Any(input => ReadsHospital(input.Name)))
             throw CreateFault("The hospital is an input of the model, so the model cannot predict for another one.",
-                "Leave out that input, or the option.");
+                "Remove either that input or the option.");
         if (_fullTraining.Data.Hospitals.Length < 2)
             throw CreateFault("Only one hospital trains.", "Check the column hospital, and job.where.");
     }

@@ -34,7 +34,7 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
                 AddFault(
                     $"'--sweep {text}' is not path=a,b,c.", "Write, for example, --sweep job.training.l2=0.1,1,10.");
             else if (keys.Exists(other => other.Path == key.Path))
-                AddFault($"Two sweeps set {key.Path}.", "Give all its values in one --sweep.");
+                AddFault($"Two sweeps set {key.Path}.", "List all its values in one --sweep.");
             else
                 keys.Add(key);
         }

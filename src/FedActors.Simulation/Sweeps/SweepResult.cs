@@ -38,7 +38,7 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
     /// <summary>What a reader of the table must know.</summary>
     public IEnumerable<string> ListRemarks()
     {
-        yield return "Each number is the mean over the runs, on held-out patients. If the runs differ, its 95 % "
+        yield return "Each number is the mean over the runs, on held-out patients. If the runs differ, its 95% "
             + "interval follows."
             + (Sweep.Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters.");
         if (Rows.SelectMany(row => row.Runs).Any(run => run.Unseen is not null))
@@ -48,7 +48,7 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
         var heldOutCounts = Rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut);
         var sweepsData = Sweep.Keys.Any(key => key.Path.StartsWith("job.data", StringComparison.Ordinal));
         if (sweepsData && heldOutCounts.Distinct().Count() > 1)
-            yield return "The settings are tested on different patients. If the queries return the same patients, "
+            yield return "The settings are evaluated on different patients. If the queries return the same patients, "
                 + "add a column named patient to each query.";
         var metrics = ListMetrics();
         if (Rows.SelectMany(row => row.ListModels())

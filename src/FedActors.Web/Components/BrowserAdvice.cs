@@ -18,8 +18,8 @@ public static partial class BrowserAdvice
 
     /// <inheritdoc cref="Adapt"/>
     public static string AdaptFix(string fix) => NamesOption(fix)
-        ? "This needs the command line. Give this message to the person who runs FedActors here. The list of errors "
-            + "has the steps."
+        ? "This requires the command line. Pass this message on to the person who runs FedActors here; the error "
+            + "reference lists the steps."
         : fix;
 
     [GeneratedRegex(@"(?<![\w-])--[a-z]")]

@@ -26,7 +26,8 @@ public sealed partial class ConsoleRequest(HttpContext context)
         + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(EmbeddedFiles.Read("report.css"))))}'";
 
     public static Fault UnknownPage { get; } = new(
-        ConsoleFaults.PageUnknown, "There is no such page.", "", "Begin at the link that 'fedactors console' prints.");
+        ConsoleFaults.PageUnknown, "There is no such page.", "",
+            "Start from the link that 'fedactors console' prints.");
 
     /// <summary>The name of the person who has logged in.</summary>
     public string Person => context.User.Identity!.Name!;
@@ -43,7 +44,7 @@ public sealed partial class ConsoleRequest(HttpContext context)
     public string ReadReason() => ReadField("reason") is { Length: > 0 and <= MaxReasonLength } reason
         ? reason
         : throw new FaultException(new Fault(InputFaults.Usage, "The reason is empty or too long.", "",
-            Invariant($"Go back, and write 1 to {MaxReasonLength:#,0} characters.")));
+            Invariant($"Go back and enter 1 to {MaxReasonLength:#,0} characters.")));
 
     public IResult Show<TPage>(string title, object view, int status = StatusCodes.Status200OK)
     {

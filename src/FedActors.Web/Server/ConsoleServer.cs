@@ -140,7 +140,7 @@ public sealed class ConsoleServer : IAsyncDisposable
             await new ConsoleRequest(context)
                 .WriteErrorPageAsync(new FaultException(new Fault(InternalFaults.Unexpected,
                 $"An unexpected error occurred: {UnexpectedError.Locate(e)}.", "",
-                "Try again. If the error comes back, please report it.")));
+                "Try again. If the error persists, please report it.")));
         }
     }
 
@@ -156,7 +156,7 @@ public sealed class ConsoleServer : IAsyncDisposable
             throw new FaultException(ConsoleRequest.UnknownPage);
         if (!await context.RequestServices.GetRequiredService<IAntiforgery>().IsRequestValidAsync(context))
             throw new FaultException(new Fault(ConsoleFaults.FormNotGenuine,
-                "This form is not from this login. Nothing was changed.", "", "Load the page again."));
+                "This form belongs to a different login session. Nothing was changed.", "", "Reload the page."));
         await next(context);
     }
 

@@ -15,8 +15,8 @@ namespace FedActors.Web.Server;
 /// <param name="redeem">Uses up the code of a link. Returns its person; null if the code is not valid.</param>
 public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, TimeSpan lifetime) : ConsoleLogin(lifetime)
 {
-    private const string NewLink = "Get a new link: press Enter where 'fedactors console' or 'fedactors demo' runs. "
-        + "At a hospital, run 'fedactors console' again, as you did before.";
+    private const string NewLink = "To get a new link, press Enter in the terminal that is running 'fedactors console' "
+        + "or 'fedactors demo'. At a hospital, run 'fedactors console' again, as you did before.";
 
     // A browser sends a cookie to every port of a host, and so to other users' programs. They cannot guess its path.
     protected internal override PathString Root { get; } =
@@ -37,7 +37,7 @@ public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, Tim
             await context.SignInAsync(new ClaimsPrincipal(new ClaimsIdentity([new(ClaimTypes.Name, person)], "link")));
         // Whoever has a login may click their link again.
         else if (context.User.Identity?.IsAuthenticated != true)
-            throw Refuse("This link was used already, or it has expired.");
+            throw Refuse("This link has already been used or has expired.");
         return request.RedirectTo("");
     }
 

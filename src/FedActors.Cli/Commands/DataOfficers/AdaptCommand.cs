@@ -17,17 +17,18 @@ internal static class AdaptCommand
         var result = DataCommands.CreateResultArgument();
         var data = Optional<string[]>("--data", "FILE",
             "The hospital's patients: CSV, Parquet or JSON, with the model's columns and its target. A column named "
-                + "patient says which rows belong together. A second --data names the folder of their images.");
+                + "patient identifies which rows belong together. A second --data specifies their image folder.");
         var query = DataCommands.CreateQueryOption();
         var participant = new Option<bool>("--participant")
         {
-            Description = "These patients helped to train the model. Skips the comparison, which would favour it.",
+            Description =
+                "Use this if these patients helped to train the model. It skips the comparison, which would be biased.",
         };
         var output = Required("--out", "DIR", "The folder for the adapted model. 'fedactors predict DIR' applies it.");
         var command = new CommandWithExample(
             "adapt",
-            "Fits a model to the patients of one hospital. Compares the federated, an own and the adapted model by "
-                + "cross-validation, and recommends one. Needs no hub, and sends nothing.",
+            "Adapts a model to one hospital's patients, compares the federated, local and adapted models by "
+                + "cross-validation, and recommends one. It needs no hub and sends nothing.",
             "fedactors adapt out/leukaemia --data our-patients.csv --out out/ours")
         { result, data, query, participant, output };
         command.SetAction((parsed, cancellationToken) =>

@@ -13,9 +13,10 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
     private readonly Argument<string> _study = new("STUDY") { Description = "The study's name." };
-    private readonly Argument<string> _column = new("COLUMN") { Description = "As 'findings list' names it." };
+    private readonly Argument<string> _column = new("COLUMN") { Description =
+        "The finding, as shown by 'findings list'." };
 
-    public Command Create() => new("findings", "At a hospital: shows what the checks have found in its data.")
+    public Command Create() => new("findings", "At a hospital: shows the findings of the data checks.")
     {
         CreateList(), CreateCheck(), CreateReopen(),
     };
@@ -37,9 +38,10 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateCheck()
     {
         var officer = OfficerCommands.CreateOfficerOption();
-        var reason = Required("--reason", "TEXT", "Why the data are right. It stays at the hospital.");
+        var reason = Required("--reason", "TEXT", "Why the data are correct. The reason stays at the hospital.");
         var command = new CommandWithExample("check",
-            "Marks a finding as checked, because the data are right. Later results say so, and no longer warn of it.",
+            "Marks a finding as checked because the data are correct. Later results report it as checked instead of "
+                + "warning about it.",
             "fedactors findings check heparin age --config node.conf --reason 'We treat children.'")
         {
             _study, _column, _config, officer, reason,
@@ -56,7 +58,8 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
 
     private CommandWithExample CreateReopen()
     {
-        var command = new CommandWithExample("reopen", "Removes the mark of a finding. Later results warn of it again.",
+        var command = new CommandWithExample("reopen",
+            "Reopens a checked finding, so that later results warn about it again.",
             "fedactors findings reopen heparin age --config node.conf") { _study, _column, _config };
         command.SetAction(parsed =>
         {
@@ -82,7 +85,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
             entry.Finding.Mark,
         });
         var passages = entries.Select(entry => $"{Describe(entry, parsed.GetValue(_config)!)}");
-        var text = string.Join("\n\n", passages.DefaultIfEmpty("The checks have found nothing."));
+        var text = string.Join("\n\n", passages.DefaultIfEmpty("The checks found nothing."));
         terminal.WriteResult(parsed.GetValue(json), new { Findings = findings.ToList() }, text);
     }
 
@@ -101,7 +104,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
         else
         {
             var target = $"{study} {Quote(finding.Subject)} --config {config}";
-            paragraphs.Add("If the data are wrong, correct the query, and renew the study. If they are right:");
+            paragraphs.Add("If the data are wrong, correct the query and renew the study. If they are correct:");
             paragraphs.Add($"fedactors findings check {target} --reason TEXT");
         }
         return new PageSection($"Study {study}: {PageSection.Clean(finding.Subject)}", paragraphs);

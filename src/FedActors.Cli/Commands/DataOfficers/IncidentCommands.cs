@@ -16,7 +16,8 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
 
     public Command Create() =>
-        new("incidents", "At a hospital: shows manipulated fits, and why jobs with differential privacy stop.")
+        new("incidents",
+            "At a hospital: shows manipulated fits, and incidents that stop jobs with differential privacy.")
     {
         CreateList(), CreateAcknowledge(),
     };
@@ -40,9 +41,9 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
     {
         var number = new Argument<int>("NUMBER") { Description = "The incident's number, from 'incidents list'." };
         var officer = OfficerCommands.CreateOfficerOption();
-        var reason = Required("--reason", "TEXT", "What you have found. It stays at the hospital.");
+        var reason = Required("--reason", "TEXT", "What you found. The reason stays at the hospital.");
         var command = new CommandWithExample("acknowledge",
-            "Records that you have seen an incident. If no other one is open, jobs with differential privacy continue.",
+            "Acknowledges an incident. Jobs with differential privacy resume once no other incident is open.",
             "fedactors incidents acknowledge 1 --config node.conf --reason 'The server ran out of memory.'")
         {
             number, _config, officer, reason,
@@ -54,7 +55,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
                 .Acknowledge(parsed.GetValue(number), OfficerCommands.RequireText(parsed, reason));
             var open = string.Join(", ", log.Stopping.Select(incident => incident.Number));
             var outlook = open.Length == 0 ? "Jobs with differential privacy continue."
-                : $"Jobs with differential privacy still wait for: {open}.";
+                : $"Jobs with differential privacy are still blocked by: {open}.";
             Print(parsed, log, $"Incident {parsed.GetValue(number)} is acknowledged. {outlook}");
         });
         return command;
@@ -83,7 +84,8 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
         [
             .. log.Open.Select(incident => DescribeOpen(incident, config)),
             new("Acknowledged incidents", log.All.Except(log.Open).Select(incident => incident.Summarise())),
-            new($"Crashes and missed deadlines. {IncidentLog.InterruptionsPerIncident} in one study are an incident",
+            new($"Crashes and missed deadlines ({IncidentLog.InterruptionsPerIncident} in one study count as an "
+                + "incident)",
                 log.Interruptions.Select(failure => failure.Describe())),
         ];
         var state = log switch
@@ -101,11 +103,11 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
     {
         var target = $"{incident.Study} --config {config}";
         var job = incident.Failures[^1].GetShortName();
-        return new PageSection($"Incident {incident.Number} waits for you",
+        return new PageSection($"Incident {incident.Number} needs your attention",
         [
             incident.Describe(),
             incident.Risk,
-            "To read the job, to refuse it, or to leave its study:",
+            "To read the job, refuse it or withdraw from its study:",
             $"fedactors study show {target} --job {job}",
             $"fedactors study refuse {target} --job {job} --reason TEXT",
             $"fedactors study withdraw {target} --reason TEXT",

@@ -48,11 +48,11 @@ internal static class LedgerCommands
     public static Command CreateHoldoutKey(Terminal terminal)
     {
         var file = Required("--file", "FILE",
-            "The file where the node looks for the key. The node's error message names the file.");
+            "The path where the node expects the key, as shown in its error message.");
         var command = new CommandWithExample(
             "holdout-key",
-            "Creates a holdout key. The key decides which patients are held out of training. Restore a lost key from "
-                + "the ledger's backup if you can: a new key holds out other patients.",
+            "Creates a holdout key, which determines which patients are held out of training. If a key is lost, "
+                + "restore it from the ledger's backup if you can, because a new key holds out different patients.",
             "fedactors privacy holdout-key --file stroke-unit.ledger.holdout-key") { file };
         command.SetAction(parsed =>
         {
@@ -70,8 +70,8 @@ internal static class LedgerCommands
         ledger.Required = false;
         var command = new CommandWithExample(
             "status",
-            "Shows the privacy budget that each job has spent and what is left. The hospital's node may be running. "
-                + "Without --ledger, shows the privacy guarantee of each job at a hub.",
+            "Shows the privacy budget that each job has spent and how much remains. The hospital's node may be "
+                + "running. Without --ledger, shows the privacy guarantee of each job at a hub.",
             "fedactors privacy status --ledger stroke-unit.ledger") { ledger, policy };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -96,7 +96,7 @@ internal static class LedgerCommands
     public static Command CreateReconcile(Terminal terminal, Option<bool> json)
     {
         var ledger = LedgerOption;
-        var operatorName = Required("--operator", "NAME", "The name of the person who is responsible.");
+        var operatorName = Required("--operator", "NAME", "The name of the person responsible.");
         var reason = Required("--reason", "TEXT", "Why the ledger needs this correction.");
         var witness = Optional<string?>("--witness", "HEAD",
             "The newest ledger head that the hub or another hospital knows: number, hash, epsilon and delta, "
@@ -105,12 +105,12 @@ internal static class LedgerCommands
             "The last record that this ledger shares with the missing one, such as the last record of the backup. "
                 + "Default: no record is shared, and the whole amount of the head is charged.");
         var epsilon = Optional<double>("--epsilon", "E",
-            "An extra charge for spending that no witness knows.");
-        var delta = Optional<double>("--delta", "D", "An extra charge of delta.");
+            "An extra charge for spending that no witness knows about.");
+        var delta = Optional<double>("--delta", "D", "The delta of the extra charge.");
         var command = new CommandWithExample(
             "reconcile",
-            "Corrects a ledger that was restored, forked, damaged or charged too little. Charges the budget that may "
-                + "be missing. The hospital then takes part in jobs again, if its privacy budget is not used up.",
+            "Corrects a ledger that was restored, forked, damaged or undercharged, by charging the budget that may be "
+                + "missing. The hospital then takes part in jobs again, unless its privacy budget is used up.",
             "fedactors privacy reconcile --ledger stroke-unit.ledger --operator 'Dr. Ode' "
                 + "--reason 'restored after a fire' --shared-up-to 60")
         {
@@ -150,7 +150,7 @@ internal static class LedgerCommands
             && delta is >= 0 and < 1)
             return new LedgerHead(sequence, hash, new PrivacyBudget(epsilon, delta));
         throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a ledger head.",
-            "--witness", "Write number:hash:epsilon:delta, as 'fedactors privacy status' prints it."));
+            "--witness", "Use the form number:hash:epsilon:delta, as printed by 'fedactors privacy status'."));
     }
 
     private static void Show(

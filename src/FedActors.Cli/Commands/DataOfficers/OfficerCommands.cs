@@ -32,14 +32,14 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateApprove()
     {
-        var job = Optional<string?>("--job", "NAME", "Approve only this job, which waits for you.");
+        var job = Optional<string?>("--job", "NAME", "Approve only this pending job.");
         var version = Optional<int?>("--study-version", "N",
-            "The version that you have read. No other one is approved. Required from a study's second version on.");
+            "The version that you read; no other version is approved. Required once a study has been amended.");
         var keys = Optional<string?>(
-            "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' gives the code.");
+            "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' prints the code.");
         var command = new CommandWithExample("approve",
-            "At a hospital: approves a study or its amendment, and takes the snapshot of the patients. After a "
-                + "renewal, it allows exploring again. Read 'study show' first.",
+            "At a hospital: approves a study or its amendment and takes a snapshot of the patients. After a renewal, "
+                + "it allows exploratory jobs again. Read 'study show' first.",
             "fedactors study approve heparin --config node.conf")
         {
             _study, _config, _officer, job, version, keys, _accept,
@@ -67,14 +67,16 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         var job = Required("--job", "NAME", "The job whose result you have read with 'study show --job'.");
         var command = new CommandWithExample("release",
-            "At a hospital with release = reviewed: lets a result go to the researchers. To keep it, refuse its job.",
+            "At a hospital with release = reviewed: releases a result to the researchers. To withhold it, refuse its "
+                + "job.",
             "fedactors study release heparin --config node.conf --job table-1") { _study, _config, _officer, job };
         command.SetAction(parsed =>
         {
             var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
             CreateDataOfficer(parsed).Decisions.Release(study, name);
             terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
-                $"This hospital signs the result of job {name}. It leaves when all reviewing hospitals have done so.");
+                $"This hospital signs the result of job {name}. It is released once all reviewing hospitals have "
+                    + "signed.");
         });
         return command;
     }
@@ -82,9 +84,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     public Command CreateRenew()
     {
         var command = new CommandWithExample("renew",
-            "At a hospital: gives an approved study today's patients, for example after an opt-out. Jobs that have "
-                + "begun with other patients end, and exploring stops until you approve again. Each planned job may "
-                + "run once more.",
+            "At a hospital: renews an approved study's snapshot with today's patients, for example after an opt-out. "
+                + "Jobs that started with different patients end, and exploratory jobs stop until you approve again. "
+                + "Each planned job may run once more.",
             "fedactors study renew heparin --config node.conf") { _study, _config, _officer, _accept };
         command.SetAction(parsed =>
         {
@@ -97,17 +99,17 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateClose()
     {
-        var today = Required("--today", "DATE", "Today's date by your own calendar, such as 2028-01-02.");
+        var today = Required("--today", "DATE", "Today's date according to your own calendar, such as 2028-01-02.");
         var command = new CommandWithExample("close",
-            "At a hospital: confirms the date, and deletes the snapshot of an ended study. The node does this by "
-                + "itself when the hub confirms the date.",
+            "At a hospital: confirms the date and deletes the snapshot of an ended study. The node does this "
+                + "automatically when the hub confirms the date.",
             "fedactors study close heparin --config node.conf --today 2028-01-02") { _study, _config, _officer, today };
         command.SetAction(parsed =>
         {
             var study = parsed.GetValue(_study)!;
             CreateDataOfficer(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
             terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
-                $"Study {study} has ended, and has no snapshot here.");
+                $"Study {study} has ended and has no snapshot here.");
         });
         return command;
     }
@@ -116,15 +118,17 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         CreateRefusalCommand("refuse", "At a hospital: refuses a study, its amendment, or one of its jobs.");
 
     public Command CreateWithdraw() => CreateRefusalCommand("withdraw",
-        "At a hospital: leaves an approved study. It counts before the next release. The snapshot is deleted.");
+        "At a hospital: withdraws from an approved study and deletes its snapshot. This takes effect before the next "
+            + "release.");
 
     public Command CreateNewPopulation()
     {
-        var reason = Required("--reason", "TEXT", "Why these are other patients than those of the former ledger.");
+        var reason = Required("--reason", "TEXT",
+            "Why these patients are a different population from that of the previous ledger.");
         var command = new CommandWithExample("new-population",
-            "Records that the node's new ledger and holdout key belong to other patients. Until then, no job with "
-                + "differential privacy runs. For the same patients, "
-                + "restore the former ledger instead: a new one would renew their budget.",
+            "Records that the node's new ledger and holdout key belong to different patients. Until then, no job with "
+                + "differential privacy runs. For the same patients, restore the previous ledger instead, because a "
+                + "new one would reset their budget.",
             "fedactors privacy new-population --config node.conf --reason 'The stroke unit has closed.'")
         {
             _config, _officer, reason,
@@ -133,7 +137,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         {
             var population = CreateDataOfficer(parsed).RecordScope(RequireText(parsed, reason));
             terminal.WriteResult(parsed.GetValue(json), new { population.Scope },
-                $"It is recorded that '{population.Scope}' is a new population.");
+                $"Recorded that '{population.Scope}' is a new population.");
         });
         return command;
     }
@@ -161,7 +165,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 Invariant($"{document.Ends:yyyy-MM-dd}"),
                 string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
         terminal.WriteResult(isJson, new { Studies = documents }, studies.IsEmpty
-            ? "No study has arrived. Studies arrive while the node runs and reaches the hub."
+            ? "No study has arrived. Studies arrive only while the node is running and connected to the hub."
             : TerminalTable.Of(
                 ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
         terminal.Warn([.. studies.Select(review => review.FindMissingAnalysis()).OfType<Fault>()]);
@@ -202,19 +206,19 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             terminal.OutputText.WriteLine(string.Join("\n\n", ApprovalPage.Describe(review, review.Read(job))));
             if (review.StudyLog.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
                 terminal.OutputText.WriteLine(
-                    "\nThis job is outdated. It has read patients that you have since replaced.");
+                    "\nThis job is outdated because it used patients that you have since replaced.");
             if (failure is not null)
-                terminal.OutputText.WriteLine($"\nA sum has ended the job. {PageSection.Clean(failure)}");
+                terminal.OutputText.WriteLine($"\nAn aggregate caused the job to end. {PageSection.Clean(failure)}");
             if (result is not null)
                 PrintResult(result, resultStore.Locate($"{study}.{job}"));
             if (review.StudyLog.FindJob($"{study}.{job}") is { } loggedJob
                 && review.ExplainWait(loggedJob) is { } waitReason)
-                terminal.OutputText.WriteLine($"\nJob {job} of {loggedJob.Signed.Author} waits for you. {waitReason}\n"
-                    + $"To approve it: fedactors study approve {study} --config {config} --job {job}");
+                terminal.OutputText.WriteLine($"\nJob {job} of {loggedJob.Signed.Author} is waiting for you. "
+                    + $"{waitReason}\nTo approve it: fedactors study approve {study} --config {config} --job {job}");
             if (isHeld)
                 terminal.OutputText.WriteLine(
-                    $"\nThis waits for you. To let it go: fedactors study release {study} --config {config} --job "
-                        + $"{job}");
+                    $"\nThis result is waiting for you. To release it: fedactors study release {study} --config "
+                        + $"{config} --job {job}");
         });
     }
 
@@ -224,15 +228,16 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         ResultTablePrinter.Print(terminal.Output, result);
         foreach (var warning in result.Warnings)
             terminal.OutputText.WriteLine(PageSection.Clean($"{warning}"));
-        terminal.OutputText.WriteLine($"The researchers get all of {file}. The console shows it as a report.");
+        terminal.OutputText.WriteLine($"The researchers receive all of {file}, which the console shows as a report.");
     }
 
     private CommandWithExample CreateRefusalCommand(string verb, string description)
     {
-        var job = Optional<string?>("--job", "NAME", "Only this job. The study stays approved.");
-        var reason = WithDefault("--reason", "TEXT", "The reason. The researchers read it.", "No reason is given.");
+        var job = Optional<string?>("--job", "NAME", "Refuse only this job. The study stays approved.");
+        var reason = WithDefault("--reason", "TEXT",
+            "The reason, which the researchers will see.", "No reason was given.");
         var command = new CommandWithExample(verb, description,
-            $"fedactors study {verb} heparin --config node.conf --reason 'The ethics vote has expired.'")
+            $"fedactors study {verb} heparin --config node.conf --reason 'The ethics approval has expired.'")
         {
             _study, _config, _officer, job, reason,
         };
@@ -250,7 +255,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 AwaitWitness(parsed);
                 terminal.WriteResult(parsed.GetValue(json),
                     new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
-                    $"The amendment is refused. The earlier version stays approved. To leave study {study}, withdraw.");
+                    $"The amendment is refused, and the earlier version stays approved. To leave study {study}, "
+                        + "withdraw.");
                 return;
             }
             var verdict = CreateDataOfficer(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
@@ -288,7 +294,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var name = review.Plan.Name;
         var warnings = PrintWarnings(review);
         var waiting = ListWaitingJobs(review);
-        terminal.WriteNotes(waiting.Select(job => $"The job {job} still waits. To approve it, add --job {job}."));
+        terminal.WriteNotes(waiting.Select(job => $"Job {job} is still pending. To approve it, add --job {job}."));
         var text = Invariant(
             $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. ")
             + $"Its access level is {EnumText.Of(review.Level)}. "

@@ -40,8 +40,9 @@ internal static class PolicyCommands
             var isAboutJob = jobOnlyOptions.Any(option => parsed.GetResult(option) is { Implicit: false });
             var hasStudy = parsed.GetValue(study) is not null;
             if (hasStudy && isAboutJob || !hasStudy && parsed.GetValue(job) is null)
-                throw new FaultException(new Fault(InputFaults.Usage, "Give either --study or --job.", "command line",
-                    "The options --ledger, --data and --set go only with --job."));
+                throw new FaultException(new Fault(InputFaults.Usage,
+                    "Specify either --study or --job.", "command line",
+                    "The options --ledger, --data and --set require --job."));
             var rules = PolicyFile.Read(parsed.GetValue(policy)!);
             if (parsed.GetValue(study) is { } file)
                 return Task.FromResult((int)TestStudy(rules, file, terminal, parsed.GetValue(json)));
@@ -124,6 +125,6 @@ internal static class PolicyCommands
             ? $"'{rules.Scope}' would take part in '{plan.Context.Name}'."
             : $"'{rules.Scope}' would decline '{plan.Context.Name}': {violations} of {verdicts.Count} rules "
                 + $"{(violations == 1 ? "is" : "are")} violated.");
-        output.WriteLine($"plan hash {plan.Hash}. The hash changes when the job is put into a study.");
+        output.WriteLine($"plan hash {plan.Hash} (changes when the job is added to a study)");
     }
 }

@@ -30,7 +30,7 @@ internal static class PrivacyCommands
 
     private static readonly Parameter[] Parameters =
     [
-        new("sampling-rate", "Probability that a patient takes part in a step, above 0 and at most 1.",
+        new("sampling-rate", "Probability that a patient is sampled in a step, above 0 and at most 1.",
             PrivacyRange.CheckSamplingRate),
         new("noise-multiplier", "Standard deviation of the noise, divided by the clipping norm. Above 0.",
             PrivacyRange.CheckNoiseMultiplier),
@@ -85,11 +85,11 @@ internal static class PrivacyCommands
         var options = Parameters.ToDictionary(
             parameter => parameter.Name,
             parameter => Optional<string?>($"--{parameter.Name}", "NUMBER", parameter.Description));
-        var accountant = Optional<string?>("--accountant", "NAME", "The method that computes epsilon. Default: rdp. "
-            + "rdp: uses Renyi orders from 1.1 to 1024. rdp-integer: uses only the whole Renyi orders, which are "
-            + "proven for discrete noise.");
+        var accountant = Optional<string?>("--accountant", "NAME", "The method that computes epsilon. rdp (the "
+            + "default) uses Renyi orders from 1.1 to 1024. rdp-integer uses only the integer orders, which are proven "
+            + "for discrete noise.");
         var from = Optional<string?>("--from", "FILE.csv",
-            $"Read a CSV file with the columns {string.Join(", ", Parameters.Select(p => p.Column))}. Print each "
+            $"Read a CSV file with the columns {string.Join(", ", Parameters.Select(p => p.Column))}, and print each "
                 + "row with its results.");
         var command = new CommandWithExample(
             "epsilon", "Computes the epsilon of a number of steps at a given noise and sampling rate.",
@@ -169,12 +169,12 @@ internal static class PrivacyCommands
                 if (rows.Length > 0)
                     return new InputTable(file, [.. rows[0].Fields], rows[1..]);
                 throw new FaultException(new Fault(CommandFaults.RowMalformed, "The file is empty.",
-                    file, "Write a header row, then one row for each calculation."));
+                    file, "Add a header row, followed by one row for each calculation."));
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
                 throw new FaultException(new Fault(InputFaults.DataFileMissing,
-                    $"The file cannot be read: {failure.Message}", file, "Give the path of a CSV file."));
+                    $"The file cannot be read: {failure.Message}", file, "Specify the path of a CSV file."));
             }
         }
 
@@ -221,7 +221,7 @@ internal static class PrivacyCommands
                         name => $"{File}: line {line.Line}, column '{name.Replace('-', '_')}'", faults));
                 else
                     faults.Add(new Fault(CommandFaults.RowMalformed, problem,
-                        $"{File}: line {line.Line}", "Write one value for every column in every row."));
+                        $"{File}: line {line.Line}", "Provide one value for every column in every row."));
             }
             return (rows, faults);
         }

@@ -13,20 +13,21 @@ namespace FedActors.Cli.Commands.DataOfficers;
 internal static class ReleaseCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("releases", "At a hospital: shows what has left it.") { List(terminal, json) };
+        new("releases", "At a hospital: shows the disclosure log, which lists everything that has left the "
+            + "hospital.") { List(terminal, json) };
 
     private static CommandWithExample List(Terminal terminal, Option<bool> json)
     {
         var config = Required("--config", "NODE.conf", "The hospital's node file.");
         var study = Optional<string?>("--study", "NAME", "Only the entries of this study.");
         var job = Optional<string?>("--job", "NAME", "Only the entries of this job.");
-        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries into this new file, one in each row.");
+        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries to this new file, one per row.");
         var link = Optional<string?>("--link", "HASH",
-            "Checks that the record still has a link from an earlier list, or from a signed result.");
+            "Checks that the log still contains a link from an earlier listing or a signed result.");
         var command = new CommandWithExample(
             "list",
-            "Checks the hospital's release record, and sums it up for each job. The node may be running. Exit code 6: "
-                + "the record was changed.",
+            "Verifies the hospital's disclosure log and summarises it by job. The node may be running. Exit code 6: "
+                + "the log was altered.",
             "fedactors releases list --config node.conf --study heparin --csv releases.csv")
         {
             config, study, job, csv, link,
@@ -51,8 +52,8 @@ internal static class ReleaseCommands
     {
         var options = NodeFile.Read(config);
         if (options.Hospital is null)
-            throw new FaultException(new Fault(InputFaults.Usage, "Only a hospital has a release record.", config,
-                "Give the node file of a hospital."));
+            throw new FaultException(new Fault(InputFaults.Usage, "Only a hospital has a disclosure log.", config,
+                "Specify a hospital's node file."));
         return new ReleaseFile(options.Data, clock);
     }
 
@@ -63,7 +64,7 @@ internal static class ReleaseCommands
         return Digest.TryParse(text, out var link)
             ? link
             : throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a link.", "--link",
-                "Write the 64 hex digits that 'releases list' printed."));
+                "Enter the 64 hex digits that 'releases list' printed."));
     }
 
     private static void WriteCsv(string path, ReleaseListing listing, Terminal terminal)
@@ -77,7 +78,8 @@ internal static class ReleaseCommands
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path, "Give another file with --csv."));
+                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path,
+                "Specify a different file with --csv."));
         }
         terminal.WriteNotes([$"The entries are in {path}."]);
     }

@@ -24,7 +24,8 @@ internal static class JoinCommand
         var file = new Argument<string>("FILE.invite") { Description = "The invitation from the federation's office." };
         var site = WithDefault("--dir", "DIR", "The folder for a node's files.", ".");
         var identity = Optional<string?>("--identity", "DIR",
-            $"The folder for the key. Default: DIR/identity, or a person's variable {HubEndpoint.IdentityVariable}.");
+            "The folder for the key. Default: DIR/identity, or for a person the variable "
+                + $"{HubEndpoint.IdentityVariable}.");
         var proxy = Optional<string?>("--proxy", "URL",
             "A hospital's proxy, such as http://proxy.example.org:3128. Default: the variable HTTPS_PROXY.");
         var access = WithDefault("--maximum-access", "LEVEL",
@@ -32,12 +33,12 @@ internal static class JoinCommand
             EnumText.Of(StudyAccess.DefaultMaximum));
         access.AcceptOnlyFromAmong([.. Enum.GetValues<AccessLevel>().Select(level => EnumText.Of(level))]);
         var wait = Switch("--wait",
-            "Waits for the admission. Otherwise the node, or a person's next command, completes it.");
+            "Waits for admission. Without this option, the node or a person's next command completes the process.");
         var passphrase = Switch("--passphrase",
-            $"Asks for a passphrase that encrypts a person's keys. Scripts set {Passphrase.Variable} instead.");
+            $"Prompts for a passphrase to encrypt a person's keys. In scripts, set {Passphrase.Variable} instead.");
         var command = new CommandWithExample("join",
-            "Makes this member's key, and asks the office for admission. A hub or hospital also gets its node file, "
-                + "and a hospital its policy and ledger. The command can be repeated.",
+            "Creates this member's key and requests admission from the office. It also writes the node file for a hub "
+                + "or hospital, and a hospital's policy and ledger. The command is safe to repeat.",
             "fedactors join berlin.invite --dir /var/lib/fedactors")
         { file, site, identity, proxy, access, wait, passphrase };
         command.SetAction(async (parsed, cancellationToken) =>
@@ -91,13 +92,13 @@ internal static class JoinCommand
     private static void RequireLevel(SiteFiles files, InvitationFile invitation)
     {
         if (invitation.Role != Role.Hospital)
-            throw CreateUsageFault("Only a hospital has a policy.", "Leave out the option.");
+            throw CreateUsageFault("Only a hospital has a policy.", "Remove the option.");
         if (!File.Exists(files.NodeFile) && !File.Exists(files.Policy))
             return;
         var limits = File.Exists(files.Policy) ? PolicyFile.Read(files.Policy).Updates : null;
         if (limits is null || EnumText.Of(limits.MaximumAccess) != files.MaximumAccess)
-            throw CreateUsageFault("This hospital has its files already, and they are never overwritten.",
-                "Leave out the option, and set maximum-access in the hospital's policy.");
+            throw CreateUsageFault("This hospital already has its files, which are never overwritten.",
+                "Remove the option and set maximum-access in the hospital's policy.");
 
         static FaultException CreateUsageFault(string what, string fix) =>
             new(new Fault(InputFaults.Usage, what, "--maximum-access", fix));
@@ -117,7 +118,7 @@ internal static class JoinCommand
             return null;
         if (Uri.TryCreate(text, UriKind.Absolute, out var address) && address is { Scheme: "http", UserInfo: "" })
             return address;
-        throw new FaultException(new Fault(InfrastructureFaults.AddressMalformed, "This is not the address of a proxy.",
+        throw new FaultException(new Fault(InfrastructureFaults.AddressMalformed, "This is not a valid proxy address.",
             "--proxy", "Write an address such as http://proxy.example.org:3128. A login belongs in the node file."));
     }
 
@@ -127,11 +128,11 @@ internal static class JoinCommand
         if (stage == EnrolmentStage.Admitted)
             return $"{member} is a member of {invitation.Federation}.";
         if (stage == EnrolmentStage.Waiting)
-            return $"The hub has the request of {member}. The office must admit it.";
+            return $"The hub has received the request from {member}, which the office must now admit.";
         if (invitation.Role == Role.Hub)
-            return $"Carry {folder.RequestFile} to the office, which runs 'fedactors office admit' with it.";
-        return $"The hub does NOT have the request of {member} yet. The node, or your next command, sends it again. "
-            + $"Or carry {folder.RequestFile} to the office.";
+            return $"Take {folder.RequestFile} to the office, which runs 'fedactors office admit' with it.";
+        return $"The hub does NOT have the request from {member} yet. The node, or your next command, will send it "
+            + $"again, or you can take {folder.RequestFile} to the office.";
     }
 
     private static string DescribeNextSteps(InvitationFile invitation, IdentityFolder folder, SiteFiles files)
@@ -140,7 +141,7 @@ internal static class JoinCommand
         return invitation.Role switch
         {
             Role.Hub => $"""
-                Then carry the members file back, and run:
+                Then bring the members file back and run:
                   fedactors members import {MembersFile.DefaultName} --identity {folder.Location}
                   {start}
                 """,
@@ -150,7 +151,7 @@ internal static class JoinCommand
                 The data officer must check the values marked CHECK in {files.Policy}.
                 Take backups regularly: fedactors backup --config {files.NodeFile}
                 """,
-            _ => $"Name your key in each command: --identity {folder.Location}, or {HubEndpoint.IdentityVariable}.",
+            _ => $"Pass --identity {folder.Location} to each command, or set {HubEndpoint.IdentityVariable}.",
         };
     }
 }

@@ -11,7 +11,7 @@ namespace FedActors.Cli.Commands.Membership;
 internal static class KeyCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("key", "Protects the key of a person or of the office.") { CreatePassphrase(terminal, json) };
+        new("key", "Protects a person's key or the office's key.") { CreatePassphrase(terminal, json) };
 
     private static CommandWithExample CreatePassphrase(Terminal terminal, Option<bool> json)
     {
@@ -19,15 +19,15 @@ internal static class KeyCommands
         var office = Optional<string?>("--office", "DIR", "The office's folder, instead of an identity folder.");
         var remove = Switch("--remove", "Stores the key without a passphrase.");
         var command = new CommandWithExample("passphrase",
-            "Adds, changes or removes the passphrase of a key. Earlier copies of the folder stay as they were. Scripts "
-                + $"set {Passphrase.NewVariable}, and {Passphrase.Variable} for the present passphrase.",
+            "Adds, changes or removes a key's passphrase. Earlier copies of the folder are not affected. In scripts, "
+                + $"set {Passphrase.NewVariable}, and {Passphrase.Variable} for the current passphrase.",
             "fedactors key passphrase --identity ~/.fedactors")
         { identity, office, remove };
         command.SetAction(parsed =>
         {
             if (parsed.GetValue(office) is not null && parsed.GetValue(identity) is not null)
-                throw new FaultException(new Fault(InputFaults.Usage, "Two folders are named.", "--office",
-                    "Give either --identity or --office."));
+                throw new FaultException(new Fault(InputFaults.Usage, "Two folders were specified.", "--office",
+                    "Specify either --identity or --office."));
             var keys = Passphrase.CreateKeyFiles(terminal);
             var isRemoved = parsed.GetValue(remove);
             var path = parsed.GetValue(office) ?? MembersCommands.ChooseFolder(parsed.GetValue(identity), terminal);
@@ -39,8 +39,8 @@ internal static class KeyCommands
                     CertificateAuthority.SetPassphrase(path, keys, Choose);
             });
             terminal.WriteResult(parsed.GetValue(json), new { Folder = path, HasPassphrase = !isRemoved }, isRemoved
-                ? $"The key in {path} has no passphrase now."
-                : $"The key in {path} has its new passphrase. Nobody can recover it, so keep it in a safe place.");
+                ? $"The key in {path} no longer has a passphrase."
+                : $"The key in {path} has a new passphrase. It cannot be recovered, so keep it in a safe place.");
 
             string? Choose() => isRemoved ? null : Passphrase.ChooseAnother(terminal);
         });

@@ -14,7 +14,8 @@ namespace FedActors.Cli.Commands.Membership;
 internal static class MembersCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("members", "Lists the members, and carries requests and members files between the hub and the office.")
+        new("members",
+            "Lists the members, and transfers join requests and members files between the hub and the office.")
         {
             OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListMembers()), terminal, json),
             Pull(terminal, json),
@@ -37,11 +38,11 @@ internal static class MembersCommands
     {
         var file = new Argument<string>("FILE")
         {
-            Description = "Receives the requests.",
+            Description = "The file to write the requests to.",
             DefaultValueFactory = _ => "requests.json",
         };
         var command = new CommandWithExample("pull",
-            "Writes the requests to join into a file for the office.", "fedactors members pull requests.json")
+            "Writes the pending join requests to a file for the office.", "fedactors members pull requests.json")
         { file };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -50,8 +51,8 @@ internal static class MembersCommands
             var path = parsed.GetValue(file)!;
             var names = await MembersFileTransfer.PullAsync(endpoint, path, cancellationToken);
             var text = names.Count == 0
-                ? $"No request waits for the office. {path} has an empty list."
-                : $"{path} has the requests of {string.Join(", ", names)}. Carry it to the office.";
+                ? $"No requests are pending, so {path} contains an empty list."
+                : $"{path} contains requests from {string.Join(", ", names)}. Take it to the office.";
             terminal.WriteResult(parsed.GetValue(json), new { File = path, Requests = names }, text);
         });
         return command;
@@ -62,7 +63,8 @@ internal static class MembersCommands
         var file = new Argument<string>("FILE") { Description = "The members file from the office." };
         var identity = CreateFolderOption();
         var command = new CommandWithExample("import",
-            "Gives a members file to one node or person, without the hub. A running node needs no restart.",
+            "Imports a members file for one node or person, without using the hub. A running node does not need a "
+                + "restart.",
             "fedactors members import members.json --identity /var/lib/fedactors/identity")
         { file, identity };
         command.SetAction(parsed =>
@@ -71,7 +73,7 @@ internal static class MembersCommands
             var members = MembersFileTransfer.Import(parsed.GetValue(file)!, folder, terminal.ToProgress());
             var name = folder.ReadOwner().Name;
             terminal.WriteResult(parsed.GetValue(json), new { Name = name, members.Version },
-                $"'{name}' now has the members file of version {members.Version}.");
+                $"'{name}' now has version {members.Version} of the members file.");
         });
         return command;
     }

@@ -28,13 +28,13 @@ internal static class OfficeCommands
         var office = CreateOfficeOption();
         var federation = Required("--federation", "NAME", "The federation's name.");
         var hubs = Optional<string[]>("--hub", "HOST:PORT",
-            "The hub's address. Repeat the option for each node of the hub. Many firewalls allow only port 443.");
+            "The hub's address. Repeat the option for each hub node. Many firewalls allow only port 443.");
         hubs.Required = true;
         var passphrase = Switch("--passphrase",
-            $"Asks for a passphrase that encrypts the office's key. Scripts set {Passphrase.Variable} or "
+            $"Prompts for a passphrase to encrypt the office's key. In scripts, set {Passphrase.Variable} or "
                 + $"{Passphrase.FileVariable} instead.");
         var output = CreateInvitationOption();
-        var command = new CommandWithExample("init", "Creates a federation, and invites its hub.",
+        var command = new CommandWithExample("init", "Creates a federation and invites its hub.",
             "fedactors office init --federation stroke --hub hub.example.org:443 --passphrase")
         { office, federation, hubs, passphrase, output };
         command.SetAction(parsed =>
@@ -53,7 +53,7 @@ internal static class OfficeCommands
             terminal.WriteResult(parsed.GetValue(json), document, $"""
                 The federation is created in {folder}. Keep this folder off the network, and away from the hub.
                 Fingerprint: {authority.Fingerprint}
-                Next, carry {invitation} to the hub's machine, and run there: fedactors join {HubName}.invite
+                Next, take {invitation} to the hub's machine and run: fedactors join {HubName}.invite
                 """);
         });
         return command;
@@ -71,8 +71,8 @@ internal static class OfficeCommands
         var fullName = WithDefault("--full-name", "TEXT", "The person's name, for the data officers.", "");
         var institution = WithDefault("--institution", "TEXT", "Where the person works, for the data officers.", "");
         var command = new CommandWithExample("invite",
-            "Writes NAME.invite for each name. It cancels an earlier invitation. A member that has lost its key is "
-                + "invited again.",
+            "Writes NAME.invite for each name and cancels any earlier invitation. If a member has lost its key, invite "
+                + "it again.",
             "fedactors office invite berlin milan paris --role hospital")
         { names, role, fullName, institution, office, output, days };
         command.SetAction(parsed =>
@@ -100,11 +100,12 @@ internal static class OfficeCommands
         var codes = Optional<string[]>("--code", "CODE",
             "Admits only the request with this code, which the member has read out by telephone. May be repeated.");
         var days = Count("--certificate-days", "N",
-            "The same as --days, because certificates expire with the file. If you give both, the smaller counts.",
+            "The same as --days, because certificates expire with the file. If you pass both, the smaller value "
+                + "applies.",
             CertificateAuthority.DefaultValidityDays, 1, 3_650);
         var hubs = Optional<string[]>("--hub", "HOST:PORT", "Replaces the hub's addresses. May be repeated.");
         var command = new CommandWithExample("admit",
-            "Grants requests to join, and writes the next members file. Each file renews all certificates.",
+            "Grants join requests and writes the next members file. Each file renews all certificates.",
             "fedactors office admit requests.json")
         { files, codes, days, hubs };
         var membersFile = new MembersFileOptions(command, days);
@@ -152,8 +153,8 @@ internal static class OfficeCommands
             Arity = ArgumentArity.OneOrMore,
         };
         var command = new CommandWithExample("catch-up",
-            "After the office was restored from a copy: takes over the members and revocations that it has missed, "
-                + "and writes a members file that ends the fork.",
+            "Use this after restoring the office from a copy. It imports the members and revocations that the office "
+                + "missed, and writes a members file that ends the fork.",
             "fedactors office catch-up hub-members.json")
         { files };
         var membersFile = new MembersFileOptions(command);
@@ -180,15 +181,17 @@ internal static class OfficeCommands
     private static IEnumerable<string> DescribeCatchUp(OfficeRecoveryReport report)
     {
         yield return report.HadMissed
-            ? "The office has caught up. Repeat each revocation that it had made after the newest of these files."
-            : "The office knew these files already. If a member refuses the new file, catch up with that member's.";
+            ? "The office has caught up. Repeat any revocations that it made after the newest of these files."
+            : "The office already knew these files. If a member refuses the new file, catch up with that member's "
+                + "file.";
         if (!report.Joined.IsEmpty)
-            yield return $"Members that this copy did not know: {string.Join(", ", report.Joined)}.";
+            yield return $"Members that this copy did not know about: {string.Join(", ", report.Joined)}.";
         if (!report.Revoked.IsEmpty)
-            yield return $"Revoked: {string.Join(", ", report.Revoked)}. A return needs a new invitation and key.";
+            yield return $"Revoked: {string.Join(", ", report.Revoked)}. To rejoin, a member needs a new invitation "
+                + "and key.";
         if (!report.Uninvited.IsEmpty)
-            yield return $"These invitations no longer count: {string.Join(", ", report.Uninvited)}. Invite again "
-                + "those who should still join.";
+            yield return $"These invitations are no longer valid: {string.Join(", ", report.Uninvited)}. Reinvite "
+                + "anyone who should still join.";
     }
 
     private static void PrintAdmissions(
@@ -219,8 +222,8 @@ internal static class OfficeCommands
     {
         var list = authority.Members;
         return Invariant(
-            $"{path} has version {list.Version}, and expires on {list.Expires.UtcDateTime:u}. Give it to the hub ")
-            + "with 'fedactors members push', or with 'fedactors members import' if the hub does not run yet.";
+            $"{path} is version {list.Version} and expires on {list.Expires.UtcDateTime:u}. Send it to the hub ")
+            + "with 'fedactors members push', or with 'fedactors members import' if the hub is not running yet.";
     }
 
     private static FederationOffice OpenOffice(string folder, Terminal terminal) =>

@@ -59,7 +59,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample CreateRun()
     {
         var command =
-            CreateCommand("run", "Runs a job on a data frame or in a study. The job gets its name from its content.");
+            CreateCommand("run", "Runs a job on a data frame or in a study. The job is named after its content.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -115,7 +115,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample CreateReport()
     {
         var command =
-            CreateCommand("report", "Runs all planned jobs of a study, and answers with their results and faults.");
+            CreateCommand("report", "Runs all planned jobs of a study, and returns their results and errors.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -153,7 +153,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample CreateDictionary()
     {
         var command =
-            CreateCommand("dictionary", "Answers with the dictionary of a dataset, in the form of a request.");
+            CreateCommand("dictionary", "Returns a dataset's dictionary in the form of a request.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -165,7 +165,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample CreateTerms()
     {
         var command =
-            CreateCommand("terms", "Lists the terms that a network gets, from a data frame, dictionary or study.");
+            CreateCommand("terms", "Lists the terms that a network receives, from a data frame, dictionary or study.");
         var hub = new HubOptions(command);
         return WithHandler(command, async (request, parsed, cancellationToken) =>
         {
@@ -184,7 +184,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
 
     private CommandWithExample CreateMock()
     {
-        var command = CreateCommand("mock", "Makes up a data frame that follows a dictionary.");
+        var command = CreateCommand("mock", "Generates a synthetic data frame from a dictionary.");
         var mockOptions = new MockOptions(command);
         return WithHandler(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.CreateMock(
             request.ReadDictionary(), parsed.GetValue(mockOptions.Patients), mockOptions.NameHospitals(parsed))));
@@ -206,7 +206,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             var nouns = CaseNouns.Choose(DataDescription.None, result.Result.ModelMetadata, result.Result.Label);
             ComparisonText.PrintComparison(console, summary, nouns);
             console.WriteLine();
-            console.WriteLine("Only a simulation has the exact figures above. Real hospitals would report this:");
+            console.WriteLine(
+                "The exact figures above are available only in a simulation. Real hospitals would report this:");
         }
         ResultTablePrinter.Print(console, result.Result, explains: true);
         ResultTablePrinter.PrintTables(console, TrainingTables.ListEvaluationTables(result.Result), explains: true);

@@ -130,8 +130,8 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
         }
         catch (JsonException)
         {
-            throw new FaultException(new Fault(InputFaults.Usage, "The input is no call.", "standard input",
-                "Only the packages for Python and R use this command. They must have the program's version."));
+            throw new FaultException(new Fault(InputFaults.Usage, "The input is not a valid call.", "standard input",
+                "This command is only for the Python and R packages, whose version must match the program's."));
         }
     }
 

@@ -13,15 +13,15 @@ namespace FedActors.Cli.Commands.Operators;
 internal static class BackupCommands
 {
     private const string AboutPassphrase =
-        $"The passphrase comes from the keyboard, {Passphrase.Variable} or {Passphrase.FileVariable}.";
+        $"The passphrase is read from the keyboard, {Passphrase.Variable} or {Passphrase.FileVariable}.";
 
     public static Command CreateBackup(Terminal terminal, Option<bool> json)
     {
         var config = Required("--config", "NODE.conf", "The node file of a hub or a hospital.");
         var output = Optional<string?>("--out", "FILE", "A new file, or a folder. Default: the current folder.");
         var command = new CommandWithExample("backup",
-            "Writes a node's keys, settings, database, ledger, decisions and record of releases into one encrypted "
-                + $"file. The node may be running. The file holds no snapshot of patients. {AboutPassphrase}",
+            "Writes a node's keys, settings, database, ledger, decisions and disclosure log to one encrypted file. The "
+                + $"node may be running. The file contains no patient snapshots. {AboutPassphrase}",
             "fedactors backup --config node.conf --out /mnt/backups") { config, output };
         command.SetAction(parsed =>
         {
@@ -33,9 +33,8 @@ internal static class BackupCommands
             var bytes = new FileInfo(file).Length;
             terminal.WriteResult(
                 parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
-                Invariant($"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). ")
-                    + "Keep it on another machine, and the passphrase in a third place. "
-                    + "Without the passphrase, nobody can restore it.");
+                Invariant($"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). Keep it on another ")
+                    + "machine, and the passphrase in a third place. It cannot be restored without the passphrase.");
         });
         return command;
     }
@@ -43,11 +42,13 @@ internal static class BackupCommands
     public static Command CreateRestore(Terminal terminal, Option<bool> json)
     {
         var file = new Argument<string>("FILE") { Description = "The backup." };
-        var config = Required("--config", "NODE.conf", "The node file. If it is missing, it comes from the backup.");
-        var replace = Switch("--replace", "Move the node's present state aside. Without this, a node must have none.");
-        var keep = Switch("--keep-database", "Leave the PostgreSQL database as it is, because it has survived.");
+        var config = Required("--config", "NODE.conf",
+            "The node file. If it is missing, it is restored from the backup.");
+        var replace = Switch("--replace",
+            "Move the node's current state aside. Without this option, the node must have no state.");
+        var keep = Switch("--keep-database", "Keep the existing PostgreSQL database, if it survived.");
         var command = new CommandWithExample("restore",
-            "Checks a backup, and puts it in place of a stopped node. A restored hospital releases nothing until its "
+            "Verifies a backup and restores a stopped node from it. A restored hospital releases nothing until its "
                 + $"ledger is reconciled and its data officer has approved again. {AboutPassphrase}",
             "fedactors restore berlin.backup --config node.conf") { file, config, replace, keep };
         command.SetAction(parsed =>
@@ -81,30 +82,29 @@ internal static class BackupCommands
     {
         yield return AskForMembers(report);
         yield return "Start the node.";
-        yield return "Tell the researchers. Studies and results that are newer than the backup are lost. A job that "
-            + "went on after the backup fails, and needs another name.";
+        yield return "Tell the researchers. Studies and results that are newer than the backup are lost. Any job that "
+            + "continued after the backup will fail and needs a new name.";
     }
 
     private static IEnumerable<string> ListHospitalSteps(RestoreReport report)
     {
         var config = report.Node.File;
         yield return AskForMembers(report);
-        yield return "Put back what no backup holds: the patients' files, the list of opt-outs, and training "
-            + $"programs. Check that the policy is current.\n     fedactors data check --config {config}";
+        yield return "Restore what backups do not contain: the patient files, the opt-out list and training programs. "
+            + $"Check that the policy is current.\n     fedactors data check --config {config}";
         if (report.Node.Hospital!.Privacy is { Ledger: var ledger })
-            yield return "Reconcile the ledger. The hub's operator finds its HEAD with 'fedactors privacy status'. "
-                + "Leave --witness out only if you know that no job with differential privacy has run since the "
-                + "backup.\n"
-                + $"     fedactors privacy reconcile --ledger {ledger} "
-                + $"--operator NAME --reason restored --shared-up-to {report.LedgerRecord} --witness HEAD";
+            yield return "Reconcile the ledger. The hub's operator can find its HEAD with 'fedactors privacy status'. "
+                + "Omit --witness only if you know that no job with differential privacy has run since the backup.\n   "
+                + $"  fedactors privacy reconcile --ledger {ledger} --operator NAME --reason restored --shared-up-to "
+                + $"{report.LedgerRecord} --witness HEAD";
         yield return "Start the node.";
         yield return "The data officer approves each study again, and then each of its jobs. Until then, nothing "
-            + $"leaves.\n     fedactors study list --config {config}";
+            + $"leaves the hospital.\n     fedactors study list --config {config}";
     }
 
     private static string AskForMembers(RestoreReport report) =>
-        "Get the newest members file from the office. That of the backup may admit revoked members.\n"
-        + $"     fedactors members import members.json --identity {report.Node.Identity}";
+        "Get the newest members file from the office, because the one in the backup may admit revoked members.\n     "
+        + $"fedactors members import members.json --identity {report.Node.Identity}";
 
     private static string ChoosePassphrase(Terminal terminal)
     {

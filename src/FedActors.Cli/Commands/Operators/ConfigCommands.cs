@@ -44,7 +44,7 @@ internal static class ConfigCommands
         var file = new Argument<string>("FILE.conf") { Description = "A node, job or policy file." };
         var command = new CommandWithExample(
             "validate",
-            "Checks a node, job or policy file and lists every fault. Exit code 4: the file has faults.",
+            "Checks a node, job or policy file and lists every error. Exit code 4: the file has errors.",
             "fedactors config validate hocon/hospital.conf") { file };
         command.SetAction(parsed =>
         {

@@ -17,14 +17,14 @@ internal static class ConsoleCommand
     public static Command Create(Terminal terminal, Option<bool> json)
     {
         var config = Optional<string?>("--config", "NODE.conf",
-            "At a hospital: the node file. The command prints a link to the running node's console, and ends.");
+            "At a hospital: the node file. The command prints a link to the running node's console and exits.");
         var officer = WithDefault(
             "--officer", "NAME", "With --config: your name, for the record. Default: your user name.",
             Environment.UserName);
         var port = Count("--port", "N", "Without --config: the port on this machine. 0: a free one.", 0, 0, 65_535);
         var command = new CommandWithExample("console",
-            "Shows the federation in your browser, until Ctrl+C. With --config: the console of a hospital's data "
-                + "officer. Each link works once.",
+            "Shows the federation in your browser until you press Ctrl+C. With --config: the data officer's console at "
+                + "a hospital. Each link works once.",
             "fedactors console --identity ~/.fedactors")
         {
             config, officer, port,
@@ -43,7 +43,7 @@ internal static class ConsoleCommand
             var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancellationToken));
             await using var console = await RunningConsole.StartAsync(user, parsed.GetValue(port), terminal.Clock);
             terminal.WriteNotes(
-                ["Open the link in your browser. It works once. Enter prints a new one, and Ctrl+C ends."]);
+                ["Open the link in your browser; it works once. Press Enter for a new link, or Ctrl+C to stop."]);
             await ServeAsync(() =>
             {
                 var link = console.IssueLink();
@@ -57,8 +57,9 @@ internal static class ConsoleCommand
     {
         var node = NodeFile.Read(file);
         if (node.Hospital is null)
-            throw new FaultException(new Fault(HospitalFaults.SettingOfAnotherRole, "A hub serves no pages.", node.File,
-                "Leave --config out. The command then serves the federation's console itself."));
+            throw new FaultException(new Fault(HospitalFaults.SettingOfAnotherRole,
+                "A hub does not serve a console.", node.File,
+                "Omit --config, and the command will serve the federation console itself."));
         return node.AsHospital();
     }
 

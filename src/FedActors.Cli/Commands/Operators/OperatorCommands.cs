@@ -77,7 +77,7 @@ internal static class OperatorCommands
             command.Arguments.ToDictionary(argument => argument, argument => AddArgument(cliCommand, argument));
         var hub = new HubOptions(cliCommand);
         var output = Optional<string?>("--out", "DIR",
-            "Writes result.json, report.html, the tables, the model and the hospitals' signatures into this folder.");
+            "Writes result.json, report.html, the tables, the model and the hospitals' signatures to this folder.");
         if (command is { Group: "job", Name: "export" })
             cliCommand.Add(output);
         cliCommand.SetAction(async (parsed, cancellationToken) =>

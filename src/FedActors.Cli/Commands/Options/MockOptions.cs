@@ -21,7 +21,7 @@ internal sealed class MockOptions
     private Option<int> Hospitals { get; } = Count("--hospitals", "N", "The number of hospitals.", 5, 1, 10_000);
 
     private Option<string?> Names { get; } = Optional<string?>("--hospital-names", "A,B,C",
-        "The hospitals of your study, instead of --hospitals. A job that names a hospital needs them.");
+        "The hospitals in your study, instead of --hospitals. Required if a job refers to a hospital by name.");
 
     /// <summary>The values of the column <c>hospital</c>.</summary>
     /// <exception cref="FaultException">The options contradict each other, or a name is empty.</exception>
@@ -30,7 +30,8 @@ internal sealed class MockOptions
         if (parsed.GetValue(Names)?.Split(',', StringSplitOptions.TrimEntries) is not { } names)
             return [.. Enumerable.Range(1, parsed.GetValue(Hospitals)).Select(number => $"made-up-{number}")];
         if (parsed.GetResult(Hospitals) is { Implicit: false } || !names.All(HospitalId.IsValid))
-            throw new FaultException(new Fault(InputFaults.Usage, "Give either a number of hospitals, or their names.",
+            throw new FaultException(new Fault(InputFaults.Usage,
+                "Specify either the number of hospitals or their names.",
                 "command line", "Write --hospitals 3, or --hospital-names bern,lyon,paris."));
         return names;
     }

@@ -54,7 +54,8 @@ internal static class Passphrase
     {
         var passphrase = ReadNew(terminal, variable);
         if (passphrase.Length < MinLength)
-            terminal.Warn([$"A thief of the file can guess a passphrase of fewer than {MinLength} characters."]);
+            terminal.Warn([$"Anyone who steals the file could guess a passphrase of fewer than {MinLength} "
+                + "characters."]);
         return passphrase;
     }
 
@@ -65,7 +66,7 @@ internal static class Passphrase
         if (Prompt(terminal, "New passphrase: ") is { Length: > 0 } typed && Prompt(terminal, "Repeat it: ") == typed)
             return typed;
         throw new FaultException(new Fault(InfrastructureFaults.PassphraseWrong,
-            "The new passphrase is empty, or its repetition differs.", "",
+            "The new passphrase is empty, or the two entries do not match.", "",
             $"Type it twice at a terminal, or set {variable} or {variable}{FileEnding}."));
     }
 

@@ -20,7 +20,7 @@ namespace FedActors.Cli.Commands.Researchers;
 internal static class DataCommands
 {
     public static Command CreateData(Terminal terminal, Option<bool> json) =>
-        new("data", "Looks at tables of patients.")
+        new("data", "Inspects tables of patient data.")
         {
             CreateDescribe(terminal, json), DictionaryCommands.CreateCheck(terminal, json),
             DictionaryCommands.CreateMock(terminal, json),
@@ -36,11 +36,11 @@ internal static class DataCommands
         var query = CreateQueryOption();
         var draftPath = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
         var target = Optional<string?>("--target", "COLUMN",
-            "With --write: the outcome. Write COLUMN=VALUE to say which value is the event.");
+            "With --write: the outcome. Use COLUMN=VALUE to specify which value is the event.");
         var time = Optional<string?>("--time", "COLUMN", "With --write: the time until the event or the last visit.");
         var command = new CommandWithExample(
             "describe",
-            "Shows each column of a table: what it holds, missing values, range, and anything suspicious.",
+            "Describes each column of a table: its contents, missing values, range and anything suspicious.",
             "fedactors data describe patients.csv --write job.conf --target died")
         {
             files, query, draftPath, target, time,
@@ -90,17 +90,17 @@ internal static class DataCommands
     {
         var result = CreateResultArgument();
         var data = Optional<string[]>("--data", "FILE",
-            "The new patients: CSV, Parquet or JSON. They need the model's columns, not the target. "
-                + "A second --data names the folder of their images.");
+            "The new patients: CSV, Parquet or JSON. They need the model's columns, but not the target. A second "
+                + "--data specifies their image folder.");
         var query = CreateQueryOption();
         var output = Optional<string?>("--out", "FILE.csv", "The file for the result. Default: standard output.");
         var report = Optional<string?>("--report", "PAGE.html",
-            "Also writes a page with the images on which the model is right, wrong or unsure. The table "
-                + "needs the names of the images and the target.");
+            "Also writes a page showing the images on which the model is right, wrong or unsure. The table must "
+                + "contain the image file names and the target.");
         var command = new CommandWithExample(
             "predict",
-            "Applies a trained model to new patients. Repeats their table with one more column, prediction: "
-            + "the probability, the number, the class, or the risk until the last of the model's times.",
+            "Applies a trained model to new patients and outputs their table with an extra column, prediction. It "
+            + "contains the probability, value or class, or the risk up to the model's last time point.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
         { result, data, query, output, report };
         command.SetAction(async (parsed, cancellationToken) =>
@@ -110,7 +110,7 @@ internal static class DataCommands
             var reportPath = parsed.GetValue(report);
             if (reportPath is not null && model.Metadata.Network?.Mask is not null)
                 throw new FaultException(new Fault(InputFaults.Usage, "The page cannot show masks.", report.Name,
-                    "Leave out the option. --out FILE.csv also writes the masks."));
+                    "Remove the option. --out FILE.csv also writes the masks."));
             var predictor = Predict(
                 model, dataPaths, parsed.GetValue(query), readsTarget: reportPath is not null, cancellationToken);
             if (reportPath is not null)
@@ -141,7 +141,7 @@ internal static class DataCommands
 
     private static string DescribeMasks(string? table) => table is null
         ? "To get the masks too, add --out FILE.csv."
-        : $"The masks are beside {table}, whose column {TablePredictor.MaskColumn} has their names.";
+        : $"The masks are next to {table}, whose {TablePredictor.MaskColumn} column lists their file names.";
 
     private static string ToJson(TrainedModel model, TablePredictor predictor)
     {
@@ -181,9 +181,9 @@ internal static class DataCommands
 
     public static Argument<string> CreateResultArgument() => new("RESULT")
     {
-        Description = "The folder of a training, of an adapted model, or of a regression. Or a model.json.",
+        Description = "The result folder of a training job, an adapted model or a regression, or a model.json file.",
     };
 
     public static Option<string?> CreateQueryOption() => Optional<string?>("--query", "SQL",
-        "A query in DuckDB's SQL instead of a file. It can name files: SELECT * FROM 'patients.csv'.");
+        "A DuckDB SQL query to use instead of a file. It can read files: SELECT * FROM 'patients.csv'.");
 }

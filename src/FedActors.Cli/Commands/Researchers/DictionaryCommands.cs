@@ -19,13 +19,13 @@ internal static class DictionaryCommands
     {
         var config = Required("--config", "NODE.conf", "The hospital's node file.");
         var command = new CommandWithExample(
-            "check", "Checks the rows of each dataset against its dictionary. Exit code 4: a dataset has faults.",
+            "check", "Checks the rows of each dataset against its dictionary. Exit code 4: a dataset has errors.",
             "fedactors data check --config /etc/fedactors/node.conf") { config };
         command.SetAction(parsed =>
         {
             var node = NodeFile.Read(parsed.GetValue(config)!);
             var hospital = node.Hospital ?? throw new FaultException(new Fault(InputFaults.Usage,
-                "A hub has no datasets.", node.File, "Give the node file of a hospital."));
+                "A hub has no datasets.", node.File, "Specify a hospital's node file."));
             var findings = hospital.Datasets.Select(DatasetCheck.Examine).ToList();
             var passed = findings.FindAll(finding => finding.Faults.Count == 0);
             var text = string.Join('\n', passed.Select(datasetCheck =>
@@ -49,8 +49,9 @@ internal static class DictionaryCommands
         var file = new Argument<string>("DICTIONARY") { Description = "A dictionary file." };
         var output = Required("--out", "FILE.csv", "A new file for the patients.");
         var command = new CommandWithExample(
-            "mock", "Makes up patients and hospitals that follow a dictionary, to try jobs on. Results mean nothing.",
-            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output };
+            "mock", "Generates synthetic patients and hospitals from a dictionary, for trying out jobs. Results on "
+                + "these data are meaningless.",
+            "fedactors data mock stroke.dictionary.conf --out synthetic.csv") { file, output };
         var size = new MockOptions(command);
         command.SetAction(parsed =>
         {
@@ -65,7 +66,7 @@ internal static class DictionaryCommands
                     csv.WriteRecord(cells.ToArray());
             }
             terminal.WriteResult(parsed.GetValue(json), new { File = path, Patients = count },
-                Invariant($"{count:#,0} made-up patients are in {path}."));
+                Invariant($"{count:#,0} synthetic patients are in {path}."));
         });
         return command;
     }

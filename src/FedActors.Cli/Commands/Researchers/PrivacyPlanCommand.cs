@@ -26,8 +26,8 @@ internal static class PrivacyPlanCommand
         var jobOptions = new JobFileOptions(terminal);
         var command = new CommandWithExample(
             "plan",
-            "Shows a job's privacy guarantee and its cost: whether the patients suffice, the noise, and the effect "
-                + "of dropouts.",
+            "Shows a job's privacy guarantee and its cost: whether there are enough patients, the noise, and the "
+                + "effect of dropouts.",
             "fedactors privacy plan samples/breast-tumour/job.conf --set job.privacy.epsilon=1")
         { job, jobOptions.Data, jobOptions.Set };
         command.SetAction((parsed, cancellationToken) =>
@@ -40,8 +40,7 @@ internal static class PrivacyPlanCommand
                 throw new FaultException(new Fault(InputFaults.MissingKey,
                     "The job has no privacy guarantee to plan, because its privacy mode is off.",
                     $"{file}: job.privacy.mode",
-                    "Give the job an epsilon, for example with --set job.privacy.epsilon=2, and remove any "
-                        + "mode = off."));
+                    "Set an epsilon, for example with --set job.privacy.epsilon=2, and remove any mode = off."));
             var forecast =
                 PrivacyForecast.Compute(plan, size) with { RequiredSampleSize = sizedJob.RequiredSampleSize };
             terminal.WriteResult(parsed.GetValue(json), ToJson(plan, size, forecast),
@@ -142,12 +141,12 @@ internal static class PrivacyPlanCommand
                 PrintLine($"  {Format(100 * dropout.Share)} % drop out", DescribeDropout(dropout));
         }
         else if (forecast.RequiredSampleSize is null)
-            PrintLine("signal to noise", "unknown, because the job's data are not there");
+            PrintLine("signal to noise", "unknown, because the job's data are not available");
         output.WriteLine();
         if (forecast.Verdict is { } verdict)
             output.WriteLine(verdict);
-        output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for "
-            + "attempts that fail. If the signal to noise is below 1, the noise outweighs the data in each step.");
+        output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for attempts that "
+            + "fail. If the signal-to-noise ratio is below 1, the noise outweighs the data in each step.");
         output.WriteLine(forecast.DescribeProtection);
         output.WriteLine(
             "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "

@@ -35,7 +35,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var officer = new OfficerCommands(terminal, json);
         var study = new StudyCommands(terminal, json);
-        return new Command("study", "A researcher proposes a study. Each hospital's data officer decides about it.")
+        return new Command("study",
+            "Proposes and manages studies, which each hospital's data officer approves or refuses.")
         {
             study.CreateDossier(), study.CreatePropose(), study.CreateAmend(), study.CreateRetract(), study.CreateRun(),
             CreateList(officer), CreateShow(officer),
@@ -63,8 +64,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var output = Required("--out", "DIR", "The folder for the result, its report and the hospitals' signatures.");
         var command = new CommandWithExample("run",
-            "Signs and submits a job, waits for its end, and fetches its result. If you interrupt the command, the job "
-                + "goes on, and the same command picks it up.",
+            "Signs and submits a job, waits for it to finish and fetches its result. If you interrupt the command, the "
+                + "job keeps running; repeat the command to pick it up again.",
             "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -106,8 +107,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         catch (OperationCanceledException)
         {
             throw new FaultException(new Fault(CommandFaults.Interrupted,
-                $"The command was interrupted. '{name}' goes on at the hub.", "",
-                "Repeat the command to get the result. 'fedactors job abort' ends a job."));
+                $"The command was interrupted. '{name}' continues at the hub.", "",
+                "Repeat the command to get the result, or run 'fedactors job abort' to end the job."));
         }
     }
 
@@ -129,7 +130,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var name = new Argument<string>("NAME") { Description = "The dataset's name." };
         var write = Optional<string?>(
-            "--write", "FILE", "Writes the dictionary into this new file, for jobs and 'data mock'.");
+            "--write", "FILE", "Writes the dictionary to this new file, for jobs and 'data mock'.");
         var hospitals = Optional<string?>(
             "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
         var command = CreateFromPalette<OperatorRequest.ShowDataset>(name, hospitals, write);
@@ -147,7 +148,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
                 await writer.WriteAsync(dataset.Dictionary);
             terminal.WriteNotes(dataset.Differences);
             terminal.WriteResult(parsed.GetValue(json), dataset.ToJson(),
-                $"The dictionary is in {file}. To make up patients: fedactors data mock {file} --out made-up.csv");
+                $"The dictionary is in {file}. To generate synthetic patients: fedactors data mock {file} --out "
+                    + "synthetic.csv");
             return (int)ExitCode.Done;
         });
         return command;
@@ -175,7 +177,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateShow(OfficerCommands officer)
     {
         var name = new Argument<string>("NAME") { Description = "The study's name." };
-        var job = Optional<string?>("--job", "NAME", "With --config: shows this job, and its result.");
+        var job = Optional<string?>("--job", "NAME", "With --config: shows this job and its result.");
         var command = CreateFromPalette<OperatorRequest.ShowStudy>(name, _config, job);
         command.Description += " With --config: the page for the data officer.";
         var hub = new HubOptions(command);

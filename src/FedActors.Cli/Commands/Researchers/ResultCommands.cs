@@ -16,13 +16,14 @@ internal static class ResultCommands
     {
         var folder = new Argument<string>("DIR") { Description = "The folder of an exported result." };
         var fingerprint = Required("--fingerprint", "HEX",
-            "The federation's fingerprint. Take it from the federation's office, not from the folder.");
+            "The federation's fingerprint. Get it from the federation's office, not from the folder.");
         var missingSigners = Switch(VerifiedResult.AcceptMissingSigners,
-            "Accepts a result that some of its hospitals have not signed. One of them may have computed another.");
+            "Accepts a result that some of its hospitals have not signed. One of them may have computed a different "
+                + "result.");
         var command = new CommandWithExample(
             "verify",
-            "Shows who asked for a result, and which hospitals computed it. Needs no network. Exit code 6: a file was "
-                + "changed, or not all hospitals of the result confirm it.",
+            "Shows who requested a result and which hospitals computed it. Works offline. Exit code 6: a file was "
+                + "changed, or not all of the result's hospitals confirm it.",
             "fedactors result verify out/heparin --fingerprint $FINGERPRINT")
         {
             folder, fingerprint, missingSigners,
@@ -42,5 +43,5 @@ internal static class ResultCommands
     private static Digest ReadFingerprint(string text) => Digest.TryParse(text, out var fingerprint)
         ? fingerprint
         : throw new FaultException(new Fault(InputFaults.Usage, $"'{text}' is not a fingerprint.", "--fingerprint",
-            "Write the 64 hex digits that the federation's office gave you."));
+            "Enter the 64 hex digits that the federation's office gave you."));
 }

@@ -28,10 +28,10 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateAmend()
     {
-        var reason = Required("--reason", "TEXT", "Why the study changes. The data officers read it.");
+        var reason = Required("--reason", "TEXT", "The reason for the amendment, which the data officers will see.");
         var command = new CommandWithExample("amend",
-            "Signs a changed study as its next version. Each data officer sees the reason and the difference. A "
-                + "version that only removes something needs no decision.",
+            "Signs a changed study as its next version. Each data officer sees the reason and the changes. A version "
+                + "that only removes something needs no decision.",
             "fedactors study amend study.conf --reason 'A reviewer asks for blood pressure.'") { _file, reason };
         return WithSignAndSendAction(command, (researcher, parsed, cancellationToken) =>
             researcher.SignAmendmentAsync(parsed.GetValue(_file)!, parsed.GetValue(reason)!, cancellationToken));
@@ -40,8 +40,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     public Command CreateRetract()
     {
         var command = new CommandWithExample("retract",
-            "Ends your study for good. Its jobs stop, and the hospitals delete their snapshots. You can still export "
-                + "its results.",
+            "Ends your study permanently. Its jobs stop, and the hospitals delete their snapshots. You can still "
+                + "export its results.",
             "fedactors study retract heparin") { _name };
         return WithSignAndSendAction(
             command, (researcher, parsed, cancellationToken) =>
@@ -50,7 +50,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
 
     public Command CreateRun()
     {
-        var output = Required("--out", "DIR", "Gets one folder for each job.");
+        var output = Required("--out", "DIR", "The output folder, with one subfolder per job.");
         var command = new CommandWithExample("run",
             "Runs all planned jobs, fetches their results, and writes an index of their reports. Run it again to "
                 + "continue after an interruption, or to repeat the jobs without differential privacy after a "
@@ -76,8 +76,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         var dictionary = Optional<string?>("--dictionary", "FILE",
             "Default: the dictionary of the planned jobs, or else dictionary.conf beside the study.");
         var command = new CommandWithExample("dossier",
-            "Writes the facts that a data protection impact assessment and a record of processing need. It needs no "
-                + "node.",
+            "Writes the facts needed for a data protection impact assessment and a record of processing. No node is "
+                + "required.",
             "fedactors study dossier study.conf --out dossier.html") { _file, output, dictionary };
         command.SetAction(parsed =>
         {

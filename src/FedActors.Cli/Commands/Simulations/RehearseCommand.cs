@@ -15,8 +15,8 @@ internal static class RehearseCommand
     {
         var file = new Argument<string>("JOB.conf")
         {
-            Description = "A job file, as for a simulation. Or a study file: its jobs then run after one approval, and "
-                + "their results go to the folder results.",
+            Description = "A job file, as for a simulation, or a study file. A study's jobs run after a single "
+                + "approval, and their results are written to the results folder.",
         };
         var data = DataFolder();
         var output = Optional<string?>("--out", "DIR",
@@ -67,7 +67,7 @@ internal static class RehearseCommand
             {
                 throw new FaultException(new Fault(CommandFaults.Interrupted,
                     "The rehearsal was interrupted. All nodes are stopped.", "",
-                    "Run the command again. A rehearsal always begins anew."));
+                    "Run the command again. A rehearsal always starts from scratch."));
             }
         });
         return command;

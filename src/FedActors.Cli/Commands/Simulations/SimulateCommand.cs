@@ -23,29 +23,29 @@ internal static class SimulateCommand
     {
         var job = new Argument<string>("JOB.conf")
         {
-            Description = "The job's HOCON file. Or a study file: each planned job then gets a folder of its own.",
+            Description = "The job's HOCON file, or a study file. For a study, each planned job gets its own folder.",
         };
         var study = Optional<string?>("--study", "STUDY.conf", "Gives the job this study's variables and populations.");
         var data = DataFolder();
         var output = Optional<string?>("--out", "DIR", "The folder for results. Default: out/<job name>.");
-        var seed = Optional<long?>("--seed", "N", "Seed of the random choice of hospitals, batches and first weights.");
+        var seed = Optional<long?>("--seed", "N", "Random seed for hospital selection, batches and initial weights.");
         var rounds = Optional<long?>("--rounds", "N", "Number of training rounds.");
         var set = SetKey();
         var fresh = Switch("--fresh", "Start over: replace an earlier run, and start new privacy ledgers.");
         var noComparison = Switch("--no-comparison",
-            "Train only the federated model, and no models of single hospitals or of pooled data.");
+            "Train only the federated model, without the single-hospital and pooled models.");
         var folds = Optional<int?>("--folds", "K",
-            "Cross-validation: divides the patients of each hospital into K parts. Each part tests once.");
+            "Cross-validation: splits each hospital's patients into K folds, each of which is the test set once.");
         var repeat = Optional<int?>("--repeat", "N",
-            "Repeats the job with N seeds. Each seed also draws other test patients.");
+            "Repeats the job with N seeds, each of which also draws a different test set.");
         var sweep = Optional<string[]>("--sweep", "path=a,b,c",
             "Runs the job once for each value of a key, and prints one table. The option may be repeated.");
         var leaveOneOut = Switch(UnseenHospitals.Option,
-            "Also trains without each hospital in turn, and tests that model on all patients of that hospital.");
+            "Also trains without each hospital in turn, and evaluates that model on all patients of that hospital.");
         var command = new CommandWithExample(
             "simulate",
-            "Runs a job on simulated hospitals. After a training, compares the federated model with a model of each "
-                + "hospital alone and a model of all data pooled.",
+            "Runs a job on simulated hospitals. For a training job, it also compares the federated model with each "
+                + "single-hospital model and with a model trained on the pooled data.",
             "fedactors simulate samples/cancer-prognosis/job.conf --set job.privacy.epsilon=1")
         {
             job, study, data, output, seed, rounds, set, fresh, noComparison, folds, repeat, sweep, leaveOneOut,
@@ -77,7 +77,7 @@ internal static class SimulateCommand
         {
             if (!runs.IsSingleRun || options.Study is not null || options.LeavesHospitalsOut)
                 throw new FaultException(new Fault(InputFaults.Usage, "These options are for a single job.",
-                    "command line", $"Leave out --folds, --repeat, --sweep, --study and {UnseenHospitals.Option}."));
+                    "command line", $"Remove --folds, --repeat, --sweep, --study and {UnseenHospitals.Option}."));
             var outcomes = await StudySimulation.RunAsync(options, runAsync, terminal.ToProgress());
             return StudyCommands.PrintOutcomes(outcomes, terminal, isJson);
         }
@@ -112,7 +112,7 @@ internal static class SimulateCommand
             if (separatorIndex > 0)
                 overrides.Add(new(text[..separatorIndex].Trim(), text[(separatorIndex + 1)..].Trim()));
             else
-                faults.Add(new Fault(InputFaults.Usage, $"'--set {text}' is not path=value.",
+                faults.Add(new Fault(InputFaults.Usage, $"'--set {text}' does not have the form path=value.",
                     "command line", "Write, for example, --set job.training.l2=0.5."));
         }
         if (seed is not null)
