@@ -224,8 +224,10 @@ public sealed class CommandLineTests
     [TestCase("Required command was not provided.|fedactors --help")]
     [TestCase("'--rounds many': the value must be a whole number.|--help", "simulate", "job.conf", "--rounds", "many")]
     [TestCase("Required argument missing for option: '--out'.|--help", "simulate", "job.conf", "--out")]
-    [TestCase("'--set l2' is not path=value.|--set job.training.l2=0.5", "simulate", "job.conf", "--set", "l2")]
-    [TestCase("'--set =1' is not path=value.|--set job.training.l2=0.5", "simulate", "job.conf", "--set", "=1")]
+    [TestCase("'--set l2' does not have the form path=value.|--set job.training.l2=0.5",
+        "simulate", "job.conf", "--set", "l2")]
+    [TestCase("'--set =1' does not have the form path=value.|--set job.training.l2=0.5",
+        "simulate", "job.conf", "--set", "=1")]
     public async Task A_mistake_on_the_command_line_is_one_fault_with_exit_code_4_and_a_hint(
         string expected, params string[] args)
     {

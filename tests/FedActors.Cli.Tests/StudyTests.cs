@@ -44,7 +44,7 @@ public sealed class StudyTests
             + $"range % 41 AS age, age + range % 23 > {limit} AS ill FROM range({patients})\"";
         var (exit, output, error) = Simulate("--sweep", $"job.data.query={Query(Patients, 30)},{Query(others, 31)}");
         Assert.That(exit, Is.Zero, error);
-        Assert.That(output.Contains("tested on different patients", StringComparison.Ordinal), Is.EqualTo(differs));
+        Assert.That(output.Contains("evaluated on different patients", StringComparison.Ordinal), Is.EqualTo(differs));
     }
 
     [Test]

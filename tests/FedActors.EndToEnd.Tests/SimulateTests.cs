@@ -86,7 +86,7 @@ public sealed class SimulateTests
     }
 
     [TestCase(2, "Real nodes need 3 hospitals")]
-    [TestCase(33, "Masks for 33 hospitals")]
+    [TestCase(33, "Masking is slow with 33 hospitals")]
     public void A_simulation_that_leaves_out_masks_says_so_everywhere(int hospitals, string note)
     {
         const string Columns = "range % 47 AS age, range % 5 = 0 AS sick";

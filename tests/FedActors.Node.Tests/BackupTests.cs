@@ -90,7 +90,7 @@ public sealed class BackupTests : StudyFixture
 
         Assert.That(Refuse(Restore("paris", replaces: true), In("damaged")), Does.Contain("FA-8401"));
         Assert.That(Refuse(Restore("paris"), Backup), Does.Contain("add --replace"));
-        Assert.That(Refuse(Restore("berlin", replaces: true), Backup), Does.Contain("another member"));
+        Assert.That(Refuse(Restore("berlin", replaces: true), Backup), Does.Contain("a different member"));
         Assert.That(ListFiles("paris"), Is.EqualTo(before));
 
         Restore("paris", replaces: true).Run(Backup, Passphrase);
@@ -155,7 +155,7 @@ public sealed class BackupTests : StudyFixture
         Charge(0.25);
         Charge(0.25);
         File.Delete(Office.PathOf("paris", "policy.conf"));
-        Assert.That(Refuse(Restore("paris", replaces: true), Backup), Does.Contain("other records"));
+        Assert.That(Refuse(Restore("paris", replaces: true), Backup), Does.Contain("records differ"));
         Assert.That(Office.PathOf("paris", "policy.conf"), Does.Not.Exist);
 
         void Charge(double epsilon) => Ask(FormattableString.Invariant(

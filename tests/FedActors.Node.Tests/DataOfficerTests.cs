@@ -442,7 +442,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         File.WriteAllText(In("state/studies/000001.json"), "{}");
 
-        Assert.That(new StudyLogFile(Node.Data).Read().Damage?.What, Does.EndWith("of an earlier version."));
+        Assert.That(new StudyLogFile(Node.Data).Read().Damage?.What, Does.EndWith("from an earlier version."));
     }
 
     [Test]

@@ -332,7 +332,7 @@ public sealed class FederationTests : IAsyncDisposable
         await _federation.StartHub("");
         await attached;
 
-        var refused = LogLine.Of(berlin, "The hub's certificate does not fit the members file");
+        var refused = LogLine.Of(berlin, "The hub's certificate does not match the members file");
         office.ReplaceKey("hub", "new-hub");
         office.Local.Publish("berlin");
         await refused;

@@ -211,7 +211,7 @@ public sealed class NewKeyTests : StudyFixture
         var paragraphs = page["sections"]!.AsArray().SelectMany(section => section!["paragraphs"]!.AsArray())
             .Select(paragraph => $"{paragraph}").ToList();
         Assert.That($"{page["verdict"]}", Is.EqualTo("pending"));
-        Assert.That(paragraphs, Has.One.Contains("has got a new key"));
+        Assert.That(paragraphs, Has.One.Contains("has received a new key"));
         var command = paragraphs.First(text => text.StartsWith("fedactors study approve", StringComparison.Ordinal));
         Ask(command["fedactors ".Length..]);
     }

@@ -75,7 +75,7 @@ public sealed class NodeHostingTests
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Logging.AddProvider(new LogListener(line =>
         {
-            if (line.Contains("waits for its admission", StringComparison.Ordinal))
+            if (line.Contains("is waiting for admission", StringComparison.Ordinal))
                 waits.TrySetResult();
         }));
         builder.Services

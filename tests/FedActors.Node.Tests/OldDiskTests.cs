@@ -81,7 +81,7 @@ public sealed class OldDiskTests : StudyFixture
         await Federation.StartHub("");
         await Federation.StartAsync(NodeOf("berlin"));
 
-        await NodeHistory.WaitFor(paris, "The policy or the list of opt-outs was changed");
+        await NodeHistory.WaitFor(paris, "The policy or the opt-out list was changed");
     }
 
     [Test]

@@ -84,7 +84,7 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         _federation.Brake.Release();
 
         Assert.That(() => ViewJob(hub).Result.Scheduled.Reason,
-            Does.Contain("policy file has a fault").And.Not.Contain("policy.conf").After(60_000, 50));
+            Does.Contain("policy file has an error").And.Not.Contain("policy.conf").After(60_000, 50));
         Assert.That((await ViewJob(hub)).Progress!.Committed, Is.LessThanOrEqualTo(charged));
         ChangePolicy("madrid", "");
         Assert.That((await EndOf(hub)).Stage, Is.EqualTo(JobStage.Done));

@@ -41,7 +41,7 @@ public sealed class WrongClockTests : IAsyncDisposable
 
         await _federation.StartHub("");
 
-        await NodeHistory.WaitFor(node, "A snapshot of study study is deleted");
+        await NodeHistory.WaitFor(node, "A snapshot of study study was deleted");
         Assert.That(ListSnapshots(plan), Is.Empty);
     }
 

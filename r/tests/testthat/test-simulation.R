@@ -98,7 +98,7 @@ test_that("a plan becomes files that the command line reads, and a dossier", {
   expect_true(file.exists(fa_dossier(file, file.path(folder, "from-file.html"))))
   expect_true(file.exists(fa_dossier(plan, file.path(folder, "from-plan.html"), dictionary)))
   plan$purpose <- "Another."
-  expect_error(fa_write_study(plan, folder, dictionary), "exists already")
+  expect_error(fa_write_study(plan, folder, dictionary), "already exists")
 })
 
 test_that("a planned validation tests the model of the study, and never that of the simulation", {

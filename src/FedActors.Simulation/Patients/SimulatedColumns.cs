@@ -253,7 +253,7 @@ internal sealed class SimulatedColumns
                 && HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is { } identifiesPatients)
                 return identifiesPatients;
             if (column.DistinctValues.Length > MaxLevels)
-                return $"has more than {MaxLevels} distinct text values";
+                return $"has more than {MaxLevels} different words";
             if (hasSingleRows)
                 return null;
             return ColumnChecks.FindPatientIdWarning(column, firstRows)

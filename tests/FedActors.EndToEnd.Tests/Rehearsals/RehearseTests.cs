@@ -196,7 +196,7 @@ public sealed class RehearseTests
 
         var (exitCode, _, error) = rehearsal.Wait();
         Assert.That(exitCode, Is.Zero, error);
-        Assert.That(error, Does.Contain("Node milan was killed").And.Contain("started again"));
+        Assert.That(error, Does.Contain("Node milan was killed").And.Contain("being restarted"));
         AssertSameResult(job, error);
     }
 

@@ -46,7 +46,7 @@ public sealed class FullDiskTests : SharedNodes
         {
             foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
                 Assert.That(() => $"{Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{_port}"])}",
-                    Does.Match("(?s)The disk of the hub's database is full.*Free some space on it").After(60_000, 250));
+                    Does.Match("(?s)The disk of the hub's database is full.*Free up space").After(60_000, 250));
         }
         _disks[site].MakeRoom();
 

@@ -85,7 +85,7 @@ public sealed class SiteChangeTests : SharedNodes
         await AdvanceUntilAsync(job, hospitals: 5);
 
         Federation.Office.Revoke("paris");
-        await Federation.WhoSaysAsync("paris is not a member any more", "hub");
+        await Federation.WhoSaysAsync("paris is no longer a member", "hub");
         await Federation.KillAsync("hub");
         Federation.Start("hub");
         await AdvanceUntilAsync(job, hospitals: 4);

@@ -67,7 +67,7 @@ internal sealed class Operator(FaultSimulator world)
         {
             // A job whose earlier job has ended unfinished is submitted again in the last act.
             var lacksStart = answer is SchedulerProtocol.CommandRefused { Faults: [var fault] }
-                && fault.Number == JobFaults.NoModelToStartFrom && fault.What.Contains("before it was done");
+                && fault.Number == JobFaults.NoModelToStartFrom && fault.What.Contains("ended before completing");
             isAccepted = answer is SchedulerProtocol.CommandAccepted || lacksStart;
             if (isAccepted)
                 then();

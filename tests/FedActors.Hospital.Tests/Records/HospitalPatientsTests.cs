@@ -86,7 +86,7 @@ public sealed class HospitalPatientsTests
     {
         var plan = NodeOf(Drawn, Privacy);
         var key = PathOf("ward.ledger.holdout-key");
-        Assert.That(() => Trained(plan), Refused("is missing", "'fedactors privacy create', which makes both"));
+        Assert.That(() => Trained(plan), Refused("is missing", "'fedactors privacy create', which creates both"));
         File.WriteAllText(PathOf("ward.ledger"), "restored without its key");
         Assert.That(() => Trained(plan), Refused("is missing", $"'fedactors privacy holdout-key --file {key}'."));
         HoldoutKeyFile.Write(key, HoldoutKeyFile.GenerateKey());

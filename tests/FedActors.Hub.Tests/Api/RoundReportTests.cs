@@ -38,7 +38,7 @@ public sealed class RoundReportTests
         var view = View([first, second], attached: true);
         Assert.That(
             RoundReport.DescribeWait(view, first, Full), Is.EqualTo($"Job first is waiting. {Full.What} {Full.Fix}"));
-        Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second begins soon"));
+        Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second will start soon"));
         Assert.That(RoundReport.DescribeWait(View([first], attached: false), first, null),
             Does.Contain("Offline: berlin, paris"));
         var away = View([first], attached: false);
@@ -53,7 +53,7 @@ public sealed class RoundReportTests
         view = View([paused, second], attached: true);
         Assert.That(RoundReport.DescribeWait(view, paused, Full),
             Does.Contain("'job resume first'").And.Contain("maintenance"));
-        Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second begins soon"));
+        Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second will start soon"));
     }
 
     [Test]
@@ -122,7 +122,7 @@ public sealed class RoundReportTests
 
         Assert.That(Text(seconds: 5), Does.Contain("Waiting for paris, which is offline, last heard 5 s ago")
             .And.Contain("continues without it after 30 s").And.Contain("without rome"));
-        Assert.That(Text(seconds: 31), Does.Contain("too few, so the aggregation waits until its deadline"));
+        Assert.That(Text(seconds: 31), Does.Contain("Too few other hospitals remain, so the aggregation waits"));
     }
 
     [Test]

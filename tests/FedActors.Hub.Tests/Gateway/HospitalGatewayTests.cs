@@ -120,7 +120,8 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         var refused = Ask<VersionRefused>(new SessionHello(Paris, default) { Protocol = protocol });
 
         Assert.That(refused.Protocol, Is.EqualTo(ProtocolVersion.Current));
-        Assert.That($"{warnings.ExpectMsg<Warning>().Message}", Does.StartWith("FA-7042: paris runs another version"));
+        Assert.That($"{warnings.ExpectMsg<Warning>().Message}",
+            Does.StartWith("FA-7042: paris is running a different version"));
     }
 
     [Test]

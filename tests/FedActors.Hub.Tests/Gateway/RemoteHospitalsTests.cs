@@ -39,7 +39,7 @@ public sealed class RemoteHospitalsTests
         members = Members.Remove(Berlin);
 
         Assert.That((hospitals.ExplainAbsence(Berlin), hospitals.IsGone(Berlin)),
-            Is.EqualTo(("no member any more", true)));
+            Is.EqualTo(("no longer a member", true)));
     }
 
     [Test]

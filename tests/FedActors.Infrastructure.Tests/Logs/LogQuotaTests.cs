@@ -18,7 +18,7 @@ public sealed class LogQuotaTests
         var lines = flood.Select(line => _quota.Admit(line, "{Fault}")).OfType<LogRecord>().ToList();
 
         Assert.That(lines, Has.Count.EqualTo(50 + 60));
-        Assert.That(lines[^1].Message, Does.EndWith("(59 earlier lines of this kind were left out)"));
+        Assert.That(lines[^1].Message, Does.EndWith("(59 earlier lines of this kind were suppressed)"));
     }
 
     [Test]

@@ -65,7 +65,7 @@ public sealed class DoctorTests : IAsyncDisposable
         var file = _federation.WriteHospital("berlin", section: "hub = [\"hub.invalid:443\"], proxy.address = none");
         var unknown = Of(await Examine(file), "access to the hub");
         Assert.That((unknown.Health, unknown.What),
-            Is.EqualTo((Health.Fail, "hub.invalid:443: This machine finds no address for the name hub.invalid.")));
+            Is.EqualTo((Health.Fail, "hub.invalid:443: This machine cannot resolve the name hub.invalid.")));
     }
 
     [Test]

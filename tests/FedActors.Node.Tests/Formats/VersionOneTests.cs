@@ -26,7 +26,7 @@ public sealed class VersionOneTests
         var refused = Assert.Throws<FaultException>(
             () => restore.Run(Locate("hospital.backup"), "frozen formats of 1.0"))!;
 
-        Assert.That(refused.Faults.Single().What, Does.Contain("no backup of FedActors 4"));
+        Assert.That(refused.Faults.Single().What, Does.Contain("not a FedActors 4 backup"));
         folder.Delete(recursive: true);
     }
 

@@ -83,7 +83,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
         var handler = Connect(Hub(JobStage.Waiting, asked));
         handler.Tell(new Command("rounds-watch", []), TestActor);
         asked.ExpectMsg<SchedulerProtocol.ViewRequested>();
-        Assert.That(ExpectMsg<CommandResponse>().Msg, Does.Contain("waits for hospitals"));
+        Assert.That(ExpectMsg<CommandResponse>().Msg, Does.Contain("is waiting for hospitals"));
 
         Watch(handler);
         Sys.Stop(handler);

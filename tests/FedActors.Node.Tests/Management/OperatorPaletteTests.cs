@@ -44,9 +44,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await Submit(hub, file)).ReadJson()["new"]!.GetValue<bool>(), Is.False,
             "The same file again is the same job.");
         Assert.That((await One(hub, "rounds explain")).Text,
-            Does.Contain("waits for hospitals: 0 are attached, but it needs 3")
+            Does.Contain("is waiting for hospitals: 0 are attached, but it needs 3")
                 .And.Contain("Offline: berlin, madrid, paris"));
-        Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("never since the hub's start"));
+        Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("not since the hub started"));
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         var told = new List<VerifiedReply>();
@@ -313,7 +313,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         using var aborted = await http.PostAsJsonAsync("fed/job/abort", new Dictionary<string,
             string>
         { ["name"] = "small" });
-        Assert.That(await stream.Content.ReadAsStringAsync(_timeout.Token), Does.Contain("waits for hospitals")
+        Assert.That(await stream.Content.ReadAsStringAsync(_timeout.Token), Does.Contain("is waiting for hospitals")
             .And.EndsWith("event: end\ndata: {}\n\n"));
 
         Assert.That(await Status(HttpMethod.Get, "fed/job/abort?name=small"), Is.EqualTo(HttpStatusCode.BadRequest),

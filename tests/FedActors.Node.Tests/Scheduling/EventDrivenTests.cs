@@ -72,7 +72,7 @@ public sealed class EventDrivenTests : IAsyncDisposable
     public async Task A_result_that_an_officer_releases_needs_no_timer()
     {
         _federation.WritePolicy("paris", "minimum-count = 1, release = reviewed", hasLedger: false);
-        var held = LogLine.Of(_nodes["paris"].System, "waits for the data officer");
+        var held = LogLine.Of(_nodes["paris"].System, "is waiting for the data officer");
         await SubmitAsync("reviewed", "analysis = describe, patients = 0");
         await held;
 

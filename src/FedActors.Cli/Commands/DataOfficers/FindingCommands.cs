@@ -13,8 +13,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
 {
     private readonly Option<string> _config = Required("--config", "NODE.conf", "The hospital's node file.");
     private readonly Argument<string> _study = new("STUDY") { Description = "The study's name." };
-    private readonly Argument<string> _column = new("COLUMN") { Description =
-        "The finding, as shown by 'findings list'." };
+    private readonly Argument<string> _column = new("COLUMN") { Description = "As shown by 'findings list'." };
 
     public Command Create() => new("findings", "At a hospital: shows the findings of the data checks.")
     {

@@ -13,8 +13,7 @@ namespace FedActors.Cli.Commands.DataOfficers;
 internal static class ReleaseCommands
 {
     public static Command Create(Terminal terminal, Option<bool> json) =>
-        new("releases", "At a hospital: shows the disclosure log, which lists everything that has left the "
-            + "hospital.") { List(terminal, json) };
+        new("releases", "At a hospital: shows its disclosure log.") { List(terminal, json) };
 
     private static CommandWithExample List(Terminal terminal, Option<bool> json)
     {

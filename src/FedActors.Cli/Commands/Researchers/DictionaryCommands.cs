@@ -51,7 +51,7 @@ internal static class DictionaryCommands
         var command = new CommandWithExample(
             "mock", "Generates synthetic patients and hospitals from a dictionary, for trying out jobs. Results on "
                 + "these data are meaningless.",
-            "fedactors data mock stroke.dictionary.conf --out synthetic.csv") { file, output };
+            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output };
         var size = new MockOptions(command);
         command.SetAction(parsed =>
         {

@@ -149,7 +149,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             terminal.WriteNotes(dataset.Differences);
             terminal.WriteResult(parsed.GetValue(json), dataset.ToJson(),
                 $"The dictionary is in {file}. To generate synthetic patients: fedactors data mock {file} --out "
-                    + "synthetic.csv");
+                    + "made-up.csv");
             return (int)ExitCode.Done;
         });
         return command;

@@ -88,7 +88,8 @@ public sealed class OperatorCommandsTests
                 Is.True);
             Assert.That(Done("job", "list", "--node", at), Does.Contain("small").And.Contain("waiting"));
             Assert.That(Done("hospitals", "list", "--node", at), Does.Contain("berlin").And.Contain("offline"));
-            Assert.That(Done("rounds", "explain", "--node", at), Does.Contain("Job trial.small waits for hospitals"));
+            Assert.That(Done("rounds", "explain", "--node", at),
+                Does.Contain("Job trial.small is waiting for hospitals"));
             Assert.That(Done("cluster", "show", "--node", at), Does.Contain($"127.0.0.1:{port}"));
             Assert.That(Done("privacy", "status", "--node", at), Does.Contain("none"));
             Assert.That(Fedactors.RunHere("audit", "verify", "--node", at).ExitCode, Is.EqualTo(3),

@@ -23,7 +23,7 @@ public sealed class DataCommandsTests
             WritePatients($"exports/{hospital}/patients.csv");
 
         Assert.That(Run("data", "describe", In("exports"), "--write", In("job.conf"), "--target", "died"),
-            Does.Contain("300 rows, 3 columns").And.Not.Contain("makes up"));
+            Does.Contain("300 rows, 3 columns").And.Not.Contain("simulates three"));
         Run("simulate", In("job.conf"), "--out", In("out"), "--rounds", "10");
         File.WriteAllText(In("new.csv"), "age,sex\n42,F\n78,F\n");
         Run("predict", In("out"), "--data", In("new.csv"), "--out", In("answers.csv"), "--json");
@@ -90,9 +90,9 @@ public sealed class DataCommandsTests
     {
         WritePatients("patients.csv");
         string[] command = ["data", "describe", In("patients.csv"), "--write", In("job.conf"), "--target", "died"];
-        Assert.That(Run(command), Does.Contain("the job makes up three"));
+        Assert.That(Run(command), Does.Contain("the job simulates three"));
         File.WriteAllText(In("job.conf"), "my changes");
-        Assert.That(Fedactors.RunHere(command).Error, Does.Contain("exists already"));
+        Assert.That(Fedactors.RunHere(command).Error, Does.Contain("already exists"));
         Assert.That(File.ReadAllText(In("job.conf")), Is.EqualTo("my changes"));
     }
 

@@ -49,7 +49,7 @@ public sealed class ResultCommandsTests
         Assert.That(exit, Is.Zero, error);
         Assert.That(_notes,
             Does.Contain($"fedactors result verify {_folder} --fingerprint {_office.Federation.Fingerprint}"));
-        Assert.That(output, Does.Contain($"asked by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
+        Assert.That(output, Does.Contain($"requested by {LocalFederation.Researcher}").And.Contain("Does heparin cause")
             .And.Contain("berlin, milan: computed this result")
             .And.Contain(", revision 1").And.Contain("berlin, milan: FedActors 3.0.7")
             .And.Contain("Not signed  paris")
