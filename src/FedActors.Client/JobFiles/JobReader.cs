@@ -244,7 +244,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             return;
         var offset = formatOffset(job.Text(key));
         job.Report(InputFaults.UnknownKey, $"'{key}' is not a key, because an offset is a term of the formula.", key,
-            $"Remove it and write: {formula} + offset({offset})");
+            $"Remove it. Write: {formula} + offset({offset})");
     }
 
     private void ReportUnknownKeys(HoconReader section, AnalysisKind analysis)

@@ -85,8 +85,8 @@ internal static class PrivacyCommands
         var options = Parameters.ToDictionary(
             parameter => parameter.Name,
             parameter => Optional<string?>($"--{parameter.Name}", "NUMBER", parameter.Description));
-        var accountant = Optional<string?>("--accountant", "NAME", "The method that computes epsilon. rdp (the "
-            + "default) uses Renyi orders from 1.1 to 1024. rdp-integer uses only the integer orders, which are proven "
+        var accountant = Optional<string?>("--accountant", "NAME", "The method that computes epsilon. Default: rdp, "
+            + "which uses Renyi orders from 1.1 to 1024. rdp-integer uses only the integer orders, which are proven "
             + "for discrete noise.");
         var from = Optional<string?>("--from", "FILE.csv",
             $"Read a CSV file with the columns {string.Join(", ", Parameters.Select(p => p.Column))}, and print each "
