@@ -24,7 +24,7 @@ public sealed record RollbackLoss(RecordHead Seen, long Decisions, long Releases
         var counts = string.Create(CultureInfo.InvariantCulture,
             $"At {Seen.At:u}, this node's decisions numbered {Seen.Decisions:#,0}, and its disclosure log had "
             + $"{Seen.Releases.Entries:#,0} entries. The copy has {Decisions:#,0} and {Releases:#,0}, with those made "
-            + "since it was put back.");
+            + $"since it was put back.");
         var rules =
             LacksRules ? Invariant($" The policy or the opt-out list was changed at {Seen.RulesAt:u}.") : "";
         return $"{counts}{rules} Anything later may be lost too.";

@@ -113,8 +113,7 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
         if (opened.Cohort.UnassignedRecords.Count > 0)
             notes.Add(
                 Invariant(
-                    $"Patients without a hospital: {opened.Cohort.UnassignedRecords.Count:#,0}. They are not "
-                        + "counted."));
+                    $"Patients of no hospital: {opened.Cohort.UnassignedRecords.Count:#,0}. They are not counted."));
         return new SimulatedJob(opened, [.. notes]);
     }
 }

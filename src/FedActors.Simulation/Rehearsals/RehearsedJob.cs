@@ -67,8 +67,9 @@ public sealed class RehearsedJob
             throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
                 $"The job starts from the model of '{sourceJob}', but a rehearsal's hub is new and has no models.",
                 $"{file.Path}: job.start-from",
-                $"Rehearse '{sourceJob}' with --keep, then send this job to that hub with 'fedactors job run --study "
-                    + $"{RehearsedStudy.DefaultName}'."));
+                $"Rehearse '{sourceJob}' with --keep. "
+                    + $"Then send this job to that hub with "
+                    + $"'fedactors job run --study {RehearsedStudy.DefaultName}'."));
         var opened = OpenedJob.Open(file, options, cancellationToken);
         var job = new RehearsedJob(opened, opened.Trains ? SimulatedJob.Prepare(opened, options) : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
@@ -102,8 +103,7 @@ public sealed class RehearsedJob
         if (cohort.UnassignedRecords.Count > 0)
             _notes.Add(
                 Invariant(
-                    $"Patients outside the training hospitals: {cohort.UnassignedRecords.Count:#,0}. No node receives "
-                        + "them."));
+                    $"Patients of no hospital that trains: {cohort.UnassignedRecords.Count:#,0}. No node gets them."));
         return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital))
             .Select(CreateHospital)];
 
