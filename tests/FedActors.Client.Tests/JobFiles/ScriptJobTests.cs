@@ -186,7 +186,7 @@ public sealed class ScriptJobTests : IDisposable
     [TestCase("\".\"", "whole folder")]
     [TestCase("link/passwd", "is a link")]
     [TestCase("outer", "is a link")]
-    [TestCase("\"n\u0435t.py\"", "not a valid name")]
+    [TestCase("\"n\u0435t.py\"", "not a valid file name")]
     [TestCase("net.so", "No officer could read")]
     [TestCase("lost.py", "cannot be read")]
     [Platform(Exclude = "Win")]
