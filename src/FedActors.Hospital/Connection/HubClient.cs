@@ -351,8 +351,7 @@ public sealed class HubClient : IHubClient
                     var status => CreateException(InfrastructureFaults.HubUnreachable,
                         $"The proxy {GetProxyAuthority(hub)} does not connect to the hub."
                             + (status is not null ? $" Its answer has the status {status}." : ""),
-                        "Check that the hub is running. Ask the proxy's administrator to allow connections to this "
-                            + "address.",
+                        "Check that the hub is running, and ask the proxy's administrator to allow this address.",
                         isFinal: status == 403),
                 },
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
