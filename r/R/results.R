@@ -112,5 +112,5 @@ list_coefficients <- function(result) {
 }
 
 require_level <- function(level) {
-  if (!isTRUE(all.equal(level, 0.95))) refuse("A result has only 95 % intervals, so the level must be 0.95.")
+  if (!isTRUE(all.equal(level, 0.95))) refuse("A result has only 95% intervals, so the level must be 0.95.")
 }

@@ -47,8 +47,12 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         if (type.StartsWith("DATE", StringComparison.Ordinal) || type.StartsWith("TIMESTAMP", StringComparison.Ordinal))
             return other with { Kind = "date", Remark = AdviseOnDates(column) };
         if (type.StartsWith("TIME", StringComparison.Ordinal))
-            return other with { Kind = "time", Remark = "Convert it to a number, for example "
-                + $"hour(\"{column.Name}\")." };
+            return other with
+            {
+                Kind = "time",
+                Remark = "Convert it to a number, for example "
+                + $"hour(\"{column.Name}\")."
+            };
         return other;
     }
 

@@ -51,7 +51,7 @@ public static class HospitalFaults
     public static readonly FaultNumber PolicyContradicts = new(6035, ExitCode.BadInput);
 
     /// <summary>The hospital will not take part in any more attempts for this job. Each job is limited to 1,000 entries
-    /// in the hospital's release record, plus two per round, so that a hub cannot fill the disk by repeating its
+    /// in the hospital's disclosure log, plus two per round, so that a hub cannot fill the disk by repeating its
     /// offers.</summary>
     /// <remedy>Run <c>fedactors rounds explain</c> to find out why the round keeps failing. Then resubmit the job under
     /// a new name, using <c>start-from</c> to continue from the last committed model.</remedy>
@@ -169,13 +169,13 @@ public static class HospitalFaults
     /// second and later versions, <c>study approve</c> requires <c>--study-version</c>.</remedy>
     public static readonly FaultNumber DecisionImpossible = new(8114, ExitCode.BadInput);
 
-    /// <summary>A hospital cannot read or write its [release record](../research/results.md#the-release-record), for
+    /// <summary>A hospital cannot read or write its [disclosure log](../research/results.md#the-disclosure-log), for
     /// example because the disk is full. It declines the round, since nothing may leave the hospital without being
     /// recorded.</summary>
     /// <remedy>Free up disk space and check that the node's user owns the data folder. No restart is needed.</remedy>
     public static readonly FaultNumber ReleaseNotRecorded = new(8200, ExitCode.Failed);
 
-    /// <summary>An entry in a hospital's [release record](../research/results.md#the-release-record) has been modified,
+    /// <summary>An entry in a hospital's [disclosure log](../research/results.md#the-disclosure-log) has been modified,
     /// removed or moved, or the record is missing its end or a chain link that someone noted earlier. If the end is
     /// damaged, the hospital releases nothing.</summary>
     /// <remedy>Notify the data officer and compare the record with a backup. To start a new record, move
@@ -190,7 +190,7 @@ public static class HospitalFaults
     public static readonly FaultNumber JobFilesUnusable = new(8202, ExitCode.Failed);
 
     /// <summary>The hub or another hospital presented a log head that this node signed but that is missing from its
-    /// study log or release record. The node must therefore be running from an [old
+    /// study log or disclosure log. The node must therefore be running from an [old
     /// copy](../deploy/backup.md#an-old-copy-of-a-disk) of its disk. A withdrawal, an opt-out or a stricter policy may
     /// have been lost, so all earlier approvals are void.</summary>
     /// <remedy>Follow the steps in [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored).

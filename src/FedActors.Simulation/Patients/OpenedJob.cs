@@ -135,8 +135,11 @@ public sealed record OpenedJob(
             return this;
         const string Same = "This simulation therefore skips masks and signatures, but its sums are the same integers.";
         if (hospitals > FederationSetup.MaxMasked)
-            return this with { Notes = Notes.Add(
-                Invariant($"Masking is slow with {hospitals:#,0} hospitals. {Same}")) };
+            return this with
+            {
+                Notes = Notes.Add(
+                Invariant($"Masking is slow with {hospitals:#,0} hospitals. {Same}"))
+            };
         if (Context.Participation.GetMinHospitals() > Thresholds.MinHospitals)
             return this;
         var terms =
