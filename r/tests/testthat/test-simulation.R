@@ -23,7 +23,7 @@ test_that("a logistic regression has the figures and the names of glm", {
   same(broom::tidy(fit, exponentiate = TRUE), broom::tidy(pooled, exponentiate = TRUE))
   expect_equal(nobs(fit), nobs(pooled))
   expect_output(print(summary(fit)), "Age at admission")
-  expect_error(confint(fit, level = 0.9), "95 %")
+  expect_error(confint(fit, level = 0.9), "95%")
   expect_error(predict(fit, data, se.fit = TRUE), "only newdata and type")
 })
 
