@@ -39,7 +39,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             report.Add(
                 "privacy", "no policy and no ledger, so the hospital declines every job with differential privacy");
         report.Check(
-            "release record", () => $"intact, {new ReleaseFile(options.Data, clock).Verify(_ => { }).Entries} entries");
+            "disclosure log", () => $"intact, {new ReleaseFile(options.Data, clock).Verify(_ => { }).Entries} entries");
     }
 
     private LoadedDatasets? CheckDatasets(DatasetLoader loadDatasets)

@@ -82,7 +82,7 @@ public sealed class ReleaseCommandsTests : IDisposable
         Assert.That(exit, Is.EqualTo(6));
         Assert.That(error, Does.Contain("FA-8201").And.Contain("Entry 7 "));
         Assert.That(Fedactors.RunHere("doctor", "--config", Config).Output,
-            Does.Match("fail +release record +FA-8201"));
+            Does.Match("fail +disclosure log +FA-8201"));
     }
 
     [Test]
