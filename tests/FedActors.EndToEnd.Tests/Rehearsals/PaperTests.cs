@@ -88,7 +88,7 @@ public sealed class PaperTests
         var result = Read(job.Out);
         Assert.That(result.Warnings.Select(one => one.Text), Has.One.Contains("'chol' has a spike"));
         Assert.That(File.ReadAllText(job.PathOf("out", "report.html")),
-            Does.Contain(result.Warnings[0].Code).And.Contain("patients of 4 hospitals"));
+            Does.Contain(result.Warnings[0].Code).And.Contain("patients from 4 hospitals"));
     }
 
     [TestCase("target = sick", "predictions=0.1 + 0.4 * task.weights['w'][0] * y, outcomes=y")]
