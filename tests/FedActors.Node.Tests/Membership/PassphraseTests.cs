@@ -31,7 +31,7 @@ public sealed class PassphraseTests : IAsyncDisposable
 
         var encrypted = SetPassphrase(new() { [New] = "one" });
         Assert.That(encrypted.ExitCode, Is.Zero);
-        Assert.That(encrypted.Error, Does.StartWith("warning: A thief"));
+        Assert.That(encrypted.Error, Does.StartWith("warning: Anyone who steals the file"));
 
         Assert.That(Run([], export).Error, Does.Contain("FA-7205"));
         Assert.That(Run([], ["console", .. identity]).Error, Does.Contain("FA-7205"));

@@ -66,7 +66,7 @@ public sealed class YearTwoTests : IAsyncDisposable
         Assert.That(Run($"job list --identity {Office.Researcher}"), Is.EqualTo("6 FA-7032"));
 
         var advice = Fedactors.RunHere($"members push {MembersPath} {Loopback}".Split(' ')).Error;
-        var newest = Regex.Match(advice, @"Carry (\S+) to the office.*office catch-up").Groups[1].Value;
+        var newest = Regex.Match(advice, @"Take (\S+) to the office.*office catch-up").Groups[1].Value;
         Assert.That(AtOffice($"catch-up {newest}"), Is.EqualTo(Done), advice);
         Assert.That(Push(), Is.EqualTo(Done));
         Assert.That(Push(), Is.EqualTo(Done), "the same file again");
