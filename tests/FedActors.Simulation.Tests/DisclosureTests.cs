@@ -75,7 +75,7 @@ public sealed class DisclosureTests : IDisposable
     }
 
     // 480 patients train. A job's own number of patients does not count.
-    [TestCase("patients-per-coefficient = 161, patients = 100000", "fewer than 161 patients for each")]
+    [TestCase("patients-per-coefficient = 161, patients = 100000", "fewer than 161 patients per")]
     [TestCase("patients-per-coefficient = 2", "patients-per-coefficient requires at least 3")]
     public void An_exact_fit_of_train_needs_enough_patients_for_each_coefficient(string keys, string cause)
     {

@@ -46,7 +46,7 @@ public sealed class PaperRulesTests
 
     [TestCase($"{Logistic}, formula = \"sick ~ age\", times = [7]", "only family = cox or piecewise-exponential")]
     [TestCase(
-        $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients for each")]
+        $"{Logistic}, formula = \"sick ~ age\", patients-per-coefficient = 301", "fewer than 301 patients per")]
     [TestCase($"{Logistic}, formula = \"grade ~ age\"", "values other than 0 and 1")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "not a count")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", weights = \"age - 70\", weights-are = sampling", "below 0")]

@@ -164,7 +164,7 @@ public sealed class SmallGroupTests
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", effects = treated, subgroups = [rare, sex]", "no estimate")]
     [TestCase($"{Logistic}, formula = \"sick ~ rare + age\", effects = rare, subgroups = [sex]", "the model")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", propensity.formula = \"treated ~ age + rare\"", "propensity")]
-    [TestCase($"{Logistic}, formula = \"sick ~ age\", propensity.formula = \"rare ~ age\"", "without job.propensity")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", propensity.formula = \"rare ~ age\"", "ignores job.propensity")]
     [TestCase($"{Logistic}, formula = \"sick ~ factor(rare)\", effects = \"factor(rare)\", subgroups = [sex]", "left")]
     [TestCase($"{Regression} = cox, formula = \"Surv(days, died) ~ factor(rare)\"", "patients are therefore left out")]
     [TestCase($"{Logistic}, formula = \"sick ~ x\", mice {{ m = 5, auxiliary = [kind, rare] }}", "job.mice")]
