@@ -58,9 +58,9 @@ public sealed class JobResultTests
         Assert.That(ReadReport(job), Does.Contain("Only patients with age"));
     }
 
-    [TestCase("train", 20, "about 40 rows of about 20 patients: no value in the target 'sick'")]
-    [TestCase("train", 3, "≤7 rows of ≤7 patients")]
-    [TestCase("describe", 20, "about 40 rows of about 20 patients: no value in the target 'sick'")]
+    [TestCase("train", 20, "about 40 rows from about 20 patients: no value in the target 'sick'")]
+    [TestCase("train", 3, "≤7 rows from ≤7 patients")]
+    [TestCase("describe", 20, "about 40 rows from about 20 patients: no value in the target 'sick'")]
     public void Lost_rows_of_patients_who_stay_are_named(string analysis, int patients, string says)
     {
         using var job = Write("SELECT 'h' || i % 3 AS hospital, i AS patient, 20 + i % 47 AS age, "
