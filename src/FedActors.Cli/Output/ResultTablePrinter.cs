@@ -64,9 +64,9 @@ internal static class ResultTablePrinter
     {
         var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
         if (result.Description is null)
-            return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} of {hospitals}";
+            return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} from {hospitals}";
         var shown = PublishedStatistics.Read(result);
         var records = shown.Records == shown.Patients ? "" : $" with {ResultText.Count(shown.Records)} records";
-        return Invariant($"{shown.Patients:#,0} patients{records} of {hospitals}");
+        return Invariant($"{shown.Patients:#,0} patients{records} from {hospitals}");
     }
 }
