@@ -69,8 +69,8 @@ public static class SumFaults
 
     /// <summary>A hospital rejected an aggregate without using it, because it does not match what the listed hospitals
     /// sent for this round. The aggregate was altered or replayed, or is incomplete. It is impossible to tell whether
-    /// the hub is responsible or a hospital sent an incorrect vector. The rejection is logged in the hospital's release
-    /// record.</summary>
+    /// the hub is responsible or a hospital sent an incorrect vector. The rejection is logged in the hospital's
+    /// disclosure log.</summary>
     /// <remedy>The hub repeats the round, but you should notify the federation office, because this error never occurs
     /// in a healthy federation. If it recurs, check the hub machine's memory and disk, and who controls that
     /// machine.</remedy>
