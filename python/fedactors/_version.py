@@ -1,1 +1,1 @@
-VERSION = "5.0.0-preview"
+VERSION = "5.0.0"
