@@ -305,7 +305,7 @@ class Result(Model):
     def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:
         """Returns 95% confidence intervals in columns 0 and 1. They account for any differential privacy noise."""
         if abs(alpha - 0.05) > 1e-12:
-            raise ValueError("A result has only 95 % intervals, so alpha must be 0.05.")
+            raise ValueError("A result has only 95% intervals, so alpha must be 0.05.")
         return self._list_terms()[["low", "high"]].set_axis([0, 1], axis="columns")
 
     def cov_params(self) -> pd.DataFrame:

@@ -28,7 +28,7 @@ public sealed class NetworkApprovalTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [TestCase(Private, "private", "NETWORK, START WEIGHTS")]
+    [TestCase(Private, "private", "NETWORK, INITIAL WEIGHTS")]
     [TestCase("", "trusted", "TRAINING WITHOUT DP, NETWORK")]
     public void The_page_describes_a_planned_network_with_its_files_and_risks(string keys, string level, string risks)
     {

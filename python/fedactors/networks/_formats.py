@@ -24,6 +24,7 @@ _DEFLATED_DICOM = b"1.2.840.10008.1.2.1.99"
 _DICOM_TO_NIFTI = np.diag([-1, -1, 1, 1])  # NIfTI counts to the right and to the front
 _UNSIGNED, _SIGNED, _FLOAT = 1, 2, 3  # TIFF's sample formats
 _TIFF_SAMPLES = {(_UNSIGNED, 1), (_UNSIGNED, 8), (_UNSIGNED, 16), (_SIGNED, 16), (_SIGNED, 32), (_FLOAT, 32)}
+_YCBCR = 6  # one of TIFF's colour spaces
 _TIFF_DEPTH = 32997  # the tag of a volume within one page
 _UNSUPPORTED_TIFF = (
     "The TIFF file is damaged, or its type of pixels is not supported. Save it without compression, as RGB or as "
@@ -99,10 +100,11 @@ def _read_tiff(file: bytes, is_mask: bool) -> Scan:
     bits = tags.get(tiff.BITSPERSAMPLE, [1])[0]
     kind = tags.get(tiff.SAMPLEFORMAT, [_UNSIGNED])[0]
     is_known = picture.mode == "P" or (kind, bits) in _TIFF_SAMPLES
-    # Pillow misreads the next two kinds, and drops extra channels that are not marked as transparency.
+    # Pillow misreads the next three kinds, and drops extra channels that are not marked as transparency.
     has_wide_planes = bits > 8 and tags.get(tiff.PLANAR_CONFIGURATION) == 2
     is_swapped_twice = kind != _UNSIGNED and file.startswith(b"MM") and picture.info["compression"] != "raw"
-    if not is_known or has_wide_planes or is_swapped_twice or 0 in tags.get(tiff.EXTRASAMPLES, []):
+    is_raw_ycbcr = tags.get(tiff.PHOTOMETRIC_INTERPRETATION) == _YCBCR and picture.info["compression"] == "raw"
+    if not is_known or has_wide_planes or is_swapped_twice or is_raw_ycbcr or 0 in tags.get(tiff.EXTRASAMPLES, []):
         raise ImageError(_UNSUPPORTED_TIFF)
     is_zero_white = tags.get(tiff.PHOTOMETRIC_INTERPRETATION, 0) == 0
     if is_mask and (is_zero_white or "jpeg" in picture.info["compression"]):

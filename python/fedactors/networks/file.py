@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import io
 import json
 import math
@@ -26,6 +27,10 @@ _TYPES = {
     "U8": torch.uint8,
     "BOOL": torch.bool,
 }
+_PATIENT_DATA_MARK = "containsPatientData"  # PatientDataMark.cs
+
+# The hashes of the adapted weights that this process has read. A module cannot carry their mark, so it is kept here.
+_adapted_weights: set[bytes] = set()
 
 
 class NetworkFile:
@@ -36,7 +41,7 @@ class NetworkFile:
         require(length <= MAX_HEADER_BYTES, f"The header has more than {MAX_HEADER_BYTES} bytes.")
         self.tensors = json.loads(stream.read(length), object_pairs_hook=_to_dict)
         metadata = self.tensors.pop("__metadata__")
-        self.contains_patient_data = "containsPatientData" in metadata  # PatientDataMark.cs
+        self.contains_patient_data = _PATIENT_DATA_MARK in metadata
         self.description = json.loads(metadata["network"], object_pairs_hook=_to_dict)
         require(self.description["format"] == FORMAT, "Another version of FedActors has written the network.")
         self._stream = stream
@@ -62,15 +67,20 @@ class NetworkFile:
 
 
 def read_state_dict(path: str | os.PathLike[str]) -> dict[str, torch.Tensor]:
-    """Returns all weights and buffers of a network, for ``load_state_dict``."""
+    """Returns all weights and buffers of a network, for ``load_state_dict``.
+
+    The weights of an adapted model contain patient data. If this process later exports a module that holds them
+    unchanged, the new file is marked too, and no job accepts it.
+    """
     with open(path, "rb") as stream:
         file = NetworkFile(stream)
         state = {name: file.read(name) for name in file.tensors if not name.startswith(CONSTANT)}
     if file.contains_patient_data:
         warnings.warn(
-            "These weights were adapted to one hospital and contain its patient data. Put them into no job.",
+            "These weights were adapted to one hospital and contain its patient data. Do not use them in a job.",
             stacklevel=1,
         )
+        _adapted_weights.update(_hash(state[name]) for name in file.description["trained"] if state[name].any())
     return state | {alias: state[name] for alias, name in file.description["tied"].items()}
 
 
@@ -79,6 +89,8 @@ def serialize(description: Mapping[str, Any], tensors: Mapping[str, torch.Tensor
     type_names = {dtype: name for name, dtype in _TYPES.items()}
     frozen = sorted(tensors.keys() - description["trained"], key=lambda name: (-tensors[name].itemsize, name))
     header: dict[str, Any] = {"__metadata__": {"network": _to_json(description)}}
+    if _adapted_weights and any(_hash(tensor) in _adapted_weights for tensor in tensors.values()):
+        header["__metadata__"][_PATIENT_DATA_MARK] = "true"
     parts = []
     end = 0
     for name in frozen + description["trained"]:
@@ -90,6 +102,10 @@ def serialize(description: Mapping[str, Any], tensors: Mapping[str, torch.Tensor
     text = _to_json(header).encode()
     text += b" " * (-len(text) % 8)
     return b"".join([len(text).to_bytes(8, "little"), text, *parts])
+
+
+def _hash(tensor: torch.Tensor) -> bytes:
+    return hashlib.sha256(tensor.detach().numpy().tobytes()).digest()
 
 
 def _to_dict(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

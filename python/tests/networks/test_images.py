@@ -198,6 +198,7 @@ class ImageTests(unittest.TestCase):
             ("type of pixels", [change_tag(write_tiff(np.float32(GREY)), 258, 32, 64)], (1, 6, 8)),
             ("type of pixels", [change_tag(write_tiff(GREY.astype(">u2"), tiffinfo={339: 2}), 259, 1, 5)], (1, 6, 8)),
             ("type of pixels", [write_tiff(RED, "RGBX")], (3, 6, 8)),
+            ("type of pixels", [write_tiff(RED, "YCbCr")], (3, 6, 8)),
             ("not finite", [write_tiff(np.float32(GREY * np.nan))], (1, 6, 8)),
             ("too large", [write_tiff(np.zeros((8200, 8200), bool), compression="packbits")], (1, 6, 8)),
             ("deflated", [write_dicom(GREY, syntax=pydicom.uid.DeflatedExplicitVRLittleEndian)], (1, 6, 8)),

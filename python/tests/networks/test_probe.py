@@ -19,7 +19,7 @@ from torch.nn import functional as F
 
 import fedactors as fa
 from fedactors.networks.export import export
-from fedactors.networks.file import NetworkFile
+from fedactors.networks.file import NetworkFile, read_state_dict
 from fedactors.networks.runner import Runner
 from fedactors.torch import random_flip
 
@@ -211,6 +211,12 @@ class Training(SimulationCase):
             job = {"model": model, "inputs": ["file", "age", "sex"], "target": "size"}
             with self.assertRaisesRegex(fa.JobError, "contains its patient data"):
                 fa.simulation(self.frame).run(job)
+        with self.assertWarnsRegex(UserWarning, "patient data"):
+            self.net.load_state_dict(read_state_dict(adapted.folder / "model.safetensors"))
+        with self.assertRaisesRegex(fa.JobError, "contains its patient data"):
+            fa.simulation(self.frame).train("size", model=self.net, inputs=[IMAGE, "age", "sex"])
+        self.net.load_state_dict(fit.state_dict())
+        self.assertFalse(export_file(self.net, TERMS, "number").contains_patient_data)
 
     def test_the_command_line_adapts_a_probe_to_images_in_another_folder(self):
         fit = self.train("sick", 1, compare=True)

@@ -22,8 +22,8 @@ internal static class ResultTablePrinter
         PrintTables(console, result, explains);
         if (result.Privacy.Epsilon is { } epsilon)
             console.WriteLine(
-                $"All figures contain noise for epsilon {ResultText.PrivacyBound(epsilon)}. Any confidence intervals "
-                    + "account for it.");
+                $"All figures include differential privacy noise (epsilon {ResultText.PrivacyBound(epsilon)}), and "
+                    + "any confidence intervals account for it.");
     }
 
     /// <summary>Prints nothing for a result without differential privacy.</summary>
@@ -31,7 +31,7 @@ internal static class ResultTablePrinter
     {
         if (result.Patients?.Dropped is not null)
             console.WriteLine(
-                $"Selected, but dropped: {result.FormatDroppedPatients()} patients (a count with noise).");
+                $"Selected, but dropped: {result.FormatDroppedPatients()} patients (a noisy count).");
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>

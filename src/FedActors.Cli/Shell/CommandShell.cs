@@ -62,10 +62,8 @@ public sealed class CommandShell
             var unknown = ListUnknownTokens(parsed);
             if (parsed.Action is not HelpWithExample && (parsed.Errors.Count > 0 || unknown.Length > 0))
                 throw new FaultException(ListUsageFaults(parsed, unknown));
-            // A script passed an empty variable. Without quotes, the option then takes the next word as its value.
-            if (parsed.CommandResult.Children.OfType<OptionResult>().FirstOrDefault(option => option.Tokens.Any(token =>
-                token.Value == "--json" || token.Value == "" && IsPath(option.Option))) is { } bare)
-                throw new FaultException(new Fault(InputFaults.Usage, $"'{bare.Option.Name}' has no value.",
+            if (FindMissingValue(parsed) is { } name)
+                throw new FaultException(new Fault(InputFaults.Usage, $"'{name}' has no value.",
                     "command line", "Provide a value. In a script, check whether a variable is empty."));
             return await parsed.InvokeAsync(
                 new InvocationConfiguration
@@ -96,6 +94,17 @@ public sealed class CommandShell
         {
             return ReportFailure(new FaultException(CreateUnexpectedFault(failure)), json);
         }
+    }
+
+    // A script passed an empty variable. Without quotes, an option then takes the next word as its value.
+    private static string? FindMissingValue(ParseResult parsed)
+    {
+        var results = parsed.CommandResult.Children.ToList();
+        var option = results.OfType<OptionResult>().FirstOrDefault(result =>
+            result.Tokens.Any(token => token.Value == "--json" || token.Value == "" && IsPath(result.Option)));
+        var argument = results.OfType<ArgumentResult>()
+            .FirstOrDefault(result => result.Tokens.Any(token => token.Value == ""));
+        return option?.Option.Name ?? argument?.Argument.Name;
     }
 
     private static bool IsPath(Option option) =>

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
+using FedActors.Learning.Export;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Notebooks;
 
@@ -17,6 +19,7 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
     }
 
     /// <summary>The keys of a job, in which each result is named as in a job file.</summary>
+    /// <exception cref="FaultException">FA-4008: the job starts from an adapted model.</exception>
     public static JsonObject NameModels(JsonObject job)
     {
         var keys = job.DeepClone().AsObject();
@@ -26,8 +29,11 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
             model[ModelFolder.Key] = tested.Folder;
         foreach (var (key, value) in job)
         {
-            if (key.Replace('_', '-') == JobSource.StartKey && Find(value) is { } earlier)
-                keys[key] = earlier.Name;
+            if (key.Replace('_', '-') != JobSource.StartKey || Find(value) is not { } earlier)
+                continue;
+            if (PatientDataMark.IsIn(Path.Combine(earlier.Folder, "model.safetensors")))
+                throw new FaultException(PatientDataMark.CreateFault(key));
+            keys[key] = earlier.Name;
         }
         return keys;
     }

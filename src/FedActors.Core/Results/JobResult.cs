@@ -241,7 +241,7 @@ public sealed record JobResult(string Job, string Analysis, ImmutableArray<strin
         return this with { Model = model };
     }
 
-    /// <summary>One coefficient, with its 95 % interval and its two-sided p-value. A number is null if it is
+    /// <summary>One coefficient, with its 95% interval and its two-sided p-value. A number is null if it is
     /// hidden or was not computed.</summary>
     /// <param name="Name">The term's name, as R would write it.</param>
     /// <param name="Estimate">The estimate, on the scale of the linear predictor.</param>

@@ -68,11 +68,11 @@ public sealed record PrivacyPlan(
         + "is at least the most expensive sum. The noise is calculated for all of it.", Maximum = 10)]
     [Caption("Budget reserve for retries")]
     double Spare = 0.1,
-    [Setting("Shared noise: minimum number of hospitals in a sum. auto: participation.minimum, and at least 3.",
+    [Setting("Shared noise: minimum number of hospitals per aggregate. auto: participation.minimum, and at least 3.",
         IsAutomatic = true, Minimum = 1, Maximum = 100_000)]
     [Caption("Minimum noise contributors")]
     int MinimumSurvivors = 3,
-    [Setting("Shared noise: hospitals that may reveal their share. The noise of the others must be enough.",
+    [Setting("Shared noise: number of hospitals that may reveal their noise. The others add enough without them.",
         Maximum = 100_000)]
     [Caption("Colluders tolerated")]
     int AssumedColluders = 1,
@@ -81,7 +81,7 @@ public sealed record PrivacyPlan(
         + "each row is a patient.", Example = "patient")]
     [Caption("Patient ID column")]
     string? PatientId = null,
-    [Setting("Shared noise: smallest share of the invited hospitals in a sum, 0 to 1. The number is rounded up. The "
+    [Setting("Shared noise: minimum fraction of the invited hospitals per aggregate, from 0 to 1, rounded up. The "
         + "larger of the two limits applies. auto: 0 if participation.minimum is a number. Otherwise 0.8 for a "
         + "training job, and 1 for any other job.", IsAutomatic = true, Maximum = 1)]
     [Caption("Minimum share adding noise")]

@@ -74,7 +74,7 @@ public sealed record StudyJob
     /// </summary>
     public bool NeedsAll { get; init; }
 
-    /// <summary>Whether the job has begun as one of its study's exploring jobs.</summary>
+    /// <summary>Whether the job has begun as one of its study's exploratory jobs.</summary>
     public bool HasExplored { get; init; }
 
     public JobContext Context => Run.Context;

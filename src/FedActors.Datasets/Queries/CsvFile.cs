@@ -127,7 +127,7 @@ internal sealed partial class CsvFile(string path, CsvDialect dialect)
             : null;
     }
 
-    // A footer's first cell has a shape that at most 5 % of the other lines share. In addition, the line is half
+    // A footer's first cell has a shape that at most 5% of the other lines share. In addition, the line is half
     // empty, repeats one value, or has a fraction (such as a mean) in a column of integers.
     private static bool LooksLikeFooter(ImmutableArray<string> cells, List<ImmutableArray<string>> regularLines)
     {

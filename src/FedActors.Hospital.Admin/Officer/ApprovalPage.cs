@@ -95,7 +95,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 ? "Exploring has stopped because you renewed the snapshot."
                 : $"{study.CountJobsLeft()} remain.";
             yield return new(
-                "Exploring jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
+                "Exploratory jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
         }
         var unplanned = study.CountUnplanned();
         if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)

@@ -19,7 +19,7 @@ public sealed record JobEntry(string Name, SignedJob Signed, DateTimeOffset Rece
     /// <summary>Null if the job has not read a patient yet.</summary>
     public StudyEvent.JobBegun? Begun { get; init; }
 
-    /// <summary>Whether the job has begun as one of its study's exploring jobs.</summary>
+    /// <summary>Whether the job has begun as one of its study's exploratory jobs.</summary>
     public bool HasExplored => Begun is { IsAllowance: true } && !Signed.Outline.HasNoise;
 
     /// <summary>The last result that the hospital has held for its officer; null if there is none.</summary>

@@ -174,14 +174,14 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public IEnumerable<StudyJob> ListPrivateJobs(StudyReader reader) =>
         Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise).Select(job => Read(job, reader));
 
-    /// <summary>The exploring jobs that have begun, in all versions.</summary>
+    /// <summary>The exploratory jobs that have begun, in all versions.</summary>
     public int CountExplored() => Jobs.Count(job => job.HasExplored);
 
     /// <summary>How many of its <see cref="StudyPlan.UnplannedJobs"/> the study has used, in all versions. A job counts
     /// before it reads a patient, so a failure or an abort gives nothing back.</summary>
     public int CountUnplanned() => Jobs.Count(job => job.Begun is { IsAllowance: true } && job.Signed.Outline.HasNoise);
 
-    /// <summary>The exploring jobs that could still begin without a decision.</summary>
+    /// <summary>The exploratory jobs that could still begin without a decision.</summary>
     public int CountJobsLeft() => Approval is { StopsExploring: false } && !IsRestored
         ? Math.Max(0, Math.Min(Plan.Explore.Jobs, Newest.Plan.Explore.Jobs) - CountExplored())
         : 0;

@@ -92,7 +92,7 @@ public sealed class SiteFiles(string folder)
           # CHECK: the highest access level that your data officer can approve.
           # private: only jobs with differential privacy.
           # planned: also jobs without differential privacy that the officer has seen.
-          #          Their readers can learn about single patients.
+          #          Their readers can learn about individual patients.
           # trusted: the researchers and the other hospitals can reconstruct your patients' rows.
           maximum-access = {{MaximumAccess}}
           # The lowest minimum-count that a study may ask for. With 1, your data officer can approve exact counts.

@@ -161,7 +161,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
         }
     }
 
-    /// <param name="Uncertainty">Half the width of the 95 % interval of a mean risk, from the noise alone.</param>
+    /// <param name="Uncertainty">Half the width of the 95% interval of a mean risk, from the noise alone.</param>
     [StatePart("mean-risk")]
     private sealed record MeanRisk(double Uncertainty);
 

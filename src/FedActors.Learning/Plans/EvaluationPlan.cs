@@ -14,7 +14,7 @@ public sealed record EvaluationPlan
 {
     public const int DefaultMinimumPatients = 10;
 
-    /// <summary>Beside the usual fifth of test patients, this leaves 70 % for training and 10 % for validation.
+    /// <summary>Beside the usual fifth of test patients, this leaves 70% for training and 10% for validation.
     /// </summary>
     public const double DefaultValidation = 0.125;
 

@@ -1,7 +1,7 @@
 //  Warnings about a training
 //      They follow from the records of the committed rounds. With differential privacy, the records have no loss and no
 //      count.
-//  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5 % above the first loss, or
+//  FA-4030:  the training of a hospital diverged, or the median loss of the last rounds is 5% above the first loss, or
 //            more than half of the gain is lost. The noisy losses of FedSGD are averaged over stretches of rounds. A
 //            script measures its loss during its local steps, so good evaluations excuse a moderate rise.
 //  FA-4031:  a hospital's update was longer than the range: in any round of a script, else in more than half of them.

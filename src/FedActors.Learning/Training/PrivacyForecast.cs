@@ -33,10 +33,10 @@ public readonly record struct DropoutForecast(double Share, int Hospitals, doubl
 /// <param name="SignalToNoise">An upper bound: the length of one step's sum of gradients, divided by the length of its
 /// noise. It assumes that all gradients have the length of the clip and the same direction. Null if the job's size is
 /// unknown.</param>
-/// <param name="Dropouts">The same if 10, 20 and 30 % of the hospitals drop out; empty if the job's size is
+/// <param name="Dropouts">The same if 10, 20 and 30% of the hospitals drop out; empty if the job's size is
 /// unknown.</param>
 /// <param name="TruePositiveRate">The largest share of participants that an attacker can identify with false alarms for
-/// 1 % of the others.</param>
+/// 1% of the others.</param>
 public sealed record PrivacyForecast(
     double NoiseMultiplier, PrivacyBudget Enforced, ImmutableArray<(long Rounds, double Epsilon)> EpsilonByRound,
     double? SignalToNoise, ImmutableArray<DropoutForecast> Dropouts, double TruePositiveRate)

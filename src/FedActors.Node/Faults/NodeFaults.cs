@@ -54,8 +54,8 @@ internal static class NodeFaults
     /// <remedy>Check the passphrase, then try another copy of the file or an earlier backup.</remedy>
     public static readonly FaultNumber BackupUnreadable = new(8401, ExitCode.VerificationFailed);
 
-    /// <summary>The restore was refused because the node is running, already has state or a conflicting ledger, or is
-    /// not the member that the backup belongs to. Nothing was replaced.</summary>
+    /// <summary>The restore was refused because the node is running, already has state or a conflicting ledger, uses
+    /// a different kind of database, or is not the member that the backup belongs to. Nothing was replaced.</summary>
     /// <remedy>Stop the node. Add <c>--replace</c> to move its existing state aside, or <c>--keep-database</c> to keep
     /// a PostgreSQL database that is still intact.</remedy>
     public static readonly FaultNumber RestoreRefused = new(8402, ExitCode.BadInput);

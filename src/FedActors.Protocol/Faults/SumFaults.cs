@@ -39,8 +39,8 @@ public static class SumFaults
     /// export the earlier job if it has not finished.</remedy>
     public static readonly FaultNumber SecaggStartUnknown = new(5009, ExitCode.Failed);
 
-    /// <summary>An offer carries a serial number that the hospital has already used and whose masks it has
-    /// erased.</summary>
+    /// <summary>An offer carries a serial number that the hospital has already used, and whose masks it has
+    /// erased, or one that is implausibly far ahead.</summary>
     /// <remedy>An occasional occurrence needs no action, as it only means that a message arrived late. The next attempt
     /// uses new keys.</remedy>
     public static readonly FaultNumber SecaggStaleRound = new(5010, ExitCode.Failed);

@@ -52,7 +52,7 @@ public static class StudyProtocol
     public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital;
 
     /// <summary>What has become of a study at one hospital.</summary>
-    /// <param name="JobsLeft">The exploring jobs that could still run without a decision.</param>
+    /// <param name="JobsLeft">The exploratory jobs that could still run without a decision.</param>
     /// <param name="Reviews">Whether the officer sees each result before the researchers do.</param>
     /// <param name="Outdated">The jobs that have read an earlier snapshot, as STUDY.JOB.</param>
     /// <param name="Held">The jobs whose result waits for the officer.</param>

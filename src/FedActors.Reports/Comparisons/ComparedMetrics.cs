@@ -7,7 +7,7 @@ using FedActors.Statistics.Evaluation.Measures;
 
 namespace FedActors.Reports.Comparisons;
 
-/// <summary>The metrics of a model on held-out patients, with intervals of 95 %.</summary>
+/// <summary>The metrics of a model on held-out patients, with intervals of 95%.</summary>
 public sealed record ComparedMetrics : EvaluatedMetrics
 {
     [JsonConstructor]

@@ -17,7 +17,7 @@ public sealed record Axis(
 
     /// <summary>Creates a linear axis whose tick spacing is 1, 2 or 5 times a power of ten.</summary>
     /// <param name="ticks">The least number of ticks. There can be up to three times as many.</param>
-    /// <param name="isShare">Whether 1 is shown as 100 %.</param>
+    /// <param name="isShare">Whether 1 is shown as 100%.</param>
     /// <param name="wholeNumbers">Whether ticks must be integers.</param>
     public static Axis Between(
         string name, double from, double to, int ticks = 4, bool isShare = false, bool wholeNumbers = false)
@@ -37,7 +37,7 @@ public sealed record Axis(
             .Select(at => (at, (at * factor).ToString(format, CultureInfo.InvariantCulture) + unit))]);
     }
 
-    /// <summary>Creates a linear axis that covers all finite values, with 5 % padding.</summary>
+    /// <summary>Creates a linear axis that covers all finite values, with 5% padding.</summary>
     /// <param name="min">No value can be smaller.</param>
     /// <param name="max">No value can be larger.</param>
     public static Axis Around(

@@ -56,7 +56,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         var gist = Access.Level switch
         {
             AccessLevel.Private => "Every job uses differential privacy.",
-            AccessLevel.Planned => "This study can reveal facts about single patients.",
+            AccessLevel.Planned => "This study can reveal facts about individual patients.",
             _ => "This study can reveal all of your patients' rows.",
         };
         var names = ListRisks(before).Select(risk => risk.Name).Distinct().DefaultIfEmpty("none");
@@ -88,7 +88,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             .Concat(ListRisksOfJobs());
         if (before is null || !HasExactSums || before.Hospitals.SequenceEqual(Hospitals))
             return risks;
-        return risks.Append(new Fact("OTHER HOSPITALS",
+        return risks.Append(new Fact("CHANGED HOSPITALS",
             "Comparing exact results from two sets of hospitals reveals the totals of those that are in only one."));
     }
 
@@ -158,7 +158,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 + "reveals through timing.",
         AccessLevel.Private => "Differential privacy limits what the results reveal about a patient.",
         AccessLevel.Planned => "Exact results carry no mathematical guarantee. Their readers and the partner hospitals "
-            + "can learn about single patients, even whole rows.",
+            + "can learn about individual patients, even whole rows.",
         _ => "These people and hospitals can reconstruct all rows of the listed columns, and nobody sees their "
             + "questions beforehand. Approve only if you would give them these rows under a pseudonym.",
     };
@@ -215,12 +215,12 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
                     + "officer sees first, so nobody can check whether one is crafted to reveal a patient's value "
-                    + "through its duration or failure. Such a job may bring its own network and start weights.");
+                    + "through its duration or failure. Such a job may supply its own network and initial weights.");
         if (MayShowHospitals)
             yield return CreateRisk(
                 "BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
         if (ListJobNames(job => !job.HasNoise && job.Limits.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
-            yield return CreateRisk("MANY FIGURES", largeJobs,
+            yield return CreateRisk("LARGE RESULTS", largeJobs,
                 Invariant(
                     $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a ")
                     + "curve with hundreds of times, can reveal whole rows. Check that the study's purpose needs "
@@ -231,12 +231,12 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             yield return CreateRisk(
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
         if (ListJobNames(job => job.HasNoise && !job.Context.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
-            yield return CreateRisk("START WEIGHTS", jobsWithFiles,
-                "Epsilon does not cover what start weights already hold, for example from an earlier training on "
-                + "your patients. The hub can read the files that a job brings.");
+            yield return CreateRisk("INITIAL WEIGHTS", jobsWithFiles,
+                "Epsilon does not cover what the initial weights already contain, for example from earlier training "
+                + "on your patients. The hub can read any files attached to a job.");
         if (ListJobNames(job =>
             !job.HasNoise && job.Context.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
-            yield return CreateRisk("GIVEN MODEL", jobsWithGivenModel,
+            yield return CreateRisk("SUPPLIED MODEL", jobsWithGivenModel,
                 "A job without differential privacy uses a model that this page cannot show. A crafted one can single "
                     + "out patients. "
                     + "The node cannot check the origin of weights that arrive as a file.");
@@ -251,9 +251,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (ListJobNames(job => job.Limits.RunsNetwork) is [_, ..] networks)
             text += $" {NameJobs(networks)}";
         if (plan.UnplannedJobs > 0)
-            text += " Any unplanned job may bring a network.";
+            text += " Any unplanned job may include a network.";
         if (Access.Level == AccessLevel.Trusted)
-            text += " At the level trusted, assume that the study can run a network.";
+            text += " At the trusted level, assume that the study can run a network.";
         return text;
     }
 
@@ -265,7 +265,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             text += " A job that reads the column hospital may select a single hospital, whatever minimum-hospitals "
                 + "says. Its sums are then that hospital's own.";
         if (plan.ListsHospital() && plan.Explore.Jobs > 0)
-            text += " Any exploring job may do so.";
+            text += " Any exploratory job may do so.";
         if (plan.ListsHospital() && plan.UnplannedJobs > 0)
             text += " Any unplanned job with differential privacy may do so.";
         return text;

@@ -211,7 +211,7 @@ public sealed class StudyDescription(
     private IEnumerable<string> DescribeExploring()
     {
         if (plan.Explore.Jobs > 0)
-            yield return "An exploring job may ask anything about the study's columns with these analyses: "
+            yield return "An exploratory job may ask anything about the study's columns with these analyses: "
                 + $"{string.Join(", ", plan.Explore.Analyses)}. Training by gradient steps still needs an approval, "
                 + "and so does a job whose sums may lack a hospital.";
         foreach (var custom in analyses.Custom.Where(custom => plan.Explore.Analyses.Contains(custom.Name)))
@@ -222,7 +222,7 @@ public sealed class StudyDescription(
     {
         List<string> kinds = [ResultText.Plural(plan.Jobs.Length, "planned job")];
         if (plan.Explore.Jobs > 0)
-            kinds.Add($"up to {ResultText.Plural(plan.Explore.Jobs, "exploring job")}");
+            kinds.Add($"up to {ResultText.Plural(plan.Explore.Jobs, "exploratory job")}");
         if (plan.UnplannedJobs > 0)
             kinds.Add($"up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy");
         return string.Join(" and ", kinds);

@@ -10,7 +10,7 @@ namespace FedActors.Reports.Wording;
 /// <param name="Note">Says what the range is.</param>
 public sealed record NoisyMetric(string Name, string Range, string Note)
 {
-    // A larger share can be rounded to 100.0 %.
+    // A larger share can be rounded to 100.0%.
     private const double HighestShare = 0.999;
 
     /// <summary>The main metric; null unless the result has a test with differential privacy.</summary>

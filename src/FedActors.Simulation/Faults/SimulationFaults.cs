@@ -15,8 +15,8 @@ internal static class SimulationFaults
     /// <remedy>Select fewer hospitals in the job's query, or use <c>fedactors simulate</c>.</remedy>
     public static readonly FaultNumber RehearsalTooLarge = new(8002, ExitCode.BadInput);
 
-    /// <summary>The job needs something that a rehearsal cannot provide: a model from an earlier job, a program that
-    /// you start yourself, or a file name that is reserved for a node.</summary>
+    /// <summary>The job needs something that a rehearsal cannot provide: a model from an earlier job, a file name
+    /// that is reserved for a node, or different data from the other jobs in its study.</summary>
     /// <remedy>Follow the advice in the message. To continue from an earlier job, rehearse that job with <c>--keep</c>
     /// and submit the second job to the same hub.</remedy>
     public static readonly FaultNumber NotForRehearsal = new(8003, ExitCode.BadInput);

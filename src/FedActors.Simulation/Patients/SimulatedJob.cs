@@ -113,7 +113,7 @@ internal sealed record SimulatedJob(OpenedJob Opened, ImmutableArray<string> Not
         if (opened.Cohort.UnassignedRecords.Count > 0)
             notes.Add(
                 Invariant(
-                    $"Patients of no hospital: {opened.Cohort.UnassignedRecords.Count:#,0}. They are not counted."));
+                    $"Patients without a hospital are left out: {opened.Cohort.UnassignedRecords.Count:#,0}."));
         return new SimulatedJob(opened, [.. notes]);
     }
 }

@@ -103,7 +103,7 @@ public sealed class RehearsedJob
         if (cohort.UnassignedRecords.Count > 0)
             _notes.Add(
                 Invariant(
-                    $"Patients of no hospital that trains: {cohort.UnassignedRecords.Count:#,0}. No node gets them."));
+                    $"Patients outside the training hospitals are left out: {cohort.UnassignedRecords.Count:#,0}."));
         return [.. cohort.Hospitals.Where(hospitalRecords => sites.ContainsKey(hospitalRecords.Hospital))
             .Select(CreateHospital)];
 

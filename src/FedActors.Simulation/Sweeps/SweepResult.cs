@@ -6,7 +6,7 @@ using MathNet.Numerics.Distributions;
 
 namespace FedActors.Simulation.Sweeps;
 
-/// <summary>One row for each setting of a sweep, with means and 95 % intervals over its runs.</summary>
+/// <summary>One row for each setting of a sweep, with means and 95% intervals over its runs.</summary>
 public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
 {
     /// <summary>The exit code of the first failed setting, or success.</summary>

@@ -5,7 +5,7 @@ using FedActors.Core.Numerics;
 //  Error:    quantiles are read from a histogram with 60 equal bins between mean ± 3 deviations, so they are off by at
 //            most a twentieth of a deviation near the middle. If values near 0 are possible, further bins there grow by
 //            a quarter each, because most values of a skewed column lie in few equal bins. Beyond 3 deviations, bins
-//            grow by 15 % each, because the median of a small group can lie there.
+//            grow by 15% each, because the median of a small group can lie there.
 
 namespace FedActors.Statistics.Describe;
 

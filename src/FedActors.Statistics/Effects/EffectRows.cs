@@ -9,7 +9,7 @@ public sealed record MarginalRow(string Name, double UnconditionalStandardError,
 }
 
 /// <summary>The rounded counts of one arm, and its exact risk. The interval of the risk is Clopper and
-/// Pearson's, at 95 %.</summary>
+/// Pearson's, at 95%.</summary>
 public sealed record ArmRow(
     string Arm, PublishedCount Patients, PublishedCount Events, double Risk, double Low, double High)
 {

@@ -14,7 +14,7 @@ public sealed record LocalEvaluation(
     string WeightsSha256, int Patients, bool IsHeldOut, ImmutableArray<LocalEvaluation.MetricValue> Figures)
 {
     /// <param name="Metric">The metric's name in a job.</param>
-    /// <param name="Interval">With 95 % confidence; null if it is not known.</param>
+    /// <param name="Interval">With 95% confidence; null if it is not known.</param>
     public sealed record MetricValue(string Metric, double Value, Interval? Interval);
 
     public static LocalEvaluation Compute(string weightsSha256, Predictions rows, bool isHeldOut)

@@ -2,10 +2,10 @@ using MathNet.Numerics;
 
 namespace FedActors.Statistics.Inference;
 
-/// <summary>A confidence interval of 95 %. NaN at both ends if there is none.</summary>
+/// <summary>A confidence interval of 95%. NaN at both ends if there is none.</summary>
 public readonly record struct Interval(double Low, double High)
 {
-    /// <summary>The 97.5 % quantile of the standard normal distribution.</summary>
+    /// <summary>The 97.5% quantile of the standard normal distribution.</summary>
     public const double Z975 = 1.9599639845400542;
 
     private const int MinPatientsForLogit = 5;

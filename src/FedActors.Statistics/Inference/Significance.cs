@@ -12,7 +12,7 @@ internal static class Significance
     // Beyond this, Student's quantile follows from one term of its series (Abramowitz and Stegun 26.7.5).
     private const double ManyDegrees = 1e5;
 
-    /// <summary>A coefficient with its 95 % Wald interval and its two-sided p-value.</summary>
+    /// <summary>A coefficient with its 95% Wald interval and its two-sided p-value.</summary>
     /// <param name="error">Above 0.</param>
     /// <param name="degreesOfFreedom">The degrees of freedom of Student's t; null for the normal distribution.</param>
     public static JobResult.Term Describe(string name, double estimate, double error, double? degreesOfFreedom = null)

@@ -11,7 +11,7 @@ namespace FedActors.Statistics.Survival;
 /// <summary>A share of patients from a time on, with its standard error.</summary>
 internal readonly record struct CurveValue(double Time, double Probability, double StandardError)
 {
-    /// <summary>The 95 % interval on the logarithmic scale, as R's survfit gives it.</summary>
+    /// <summary>The 95% interval on the logarithmic scale, as R's survfit gives it.</summary>
     public Interval GetConfidenceInterval()
     {
         var factor = Math.Exp(Interval.Z975 * StandardError / Probability);

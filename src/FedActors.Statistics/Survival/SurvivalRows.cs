@@ -27,7 +27,7 @@ public sealed record DrawnPoint(double Time, double Share, double Low, double Hi
     public static CurveSchema<DrawnPoint> Curve { get; } = new("drawn-curve");
 }
 
-/// <summary>The median survival of one group, with its 95 % interval. A time that is not reached is NaN.</summary>
+/// <summary>The median survival of one group, with its 95% interval. A time that is not reached is NaN.</summary>
 public sealed record MedianRow(string Group, double Median, double Lower, double Upper)
 {
     /// <summary>The numbers of a row.</summary>

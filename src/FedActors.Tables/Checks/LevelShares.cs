@@ -15,7 +15,7 @@ internal sealed class LevelShares
 
     private const double RareFactor = 5;
 
-    // In log odds. Shares of 27 and 73 % differ this much from their swapped form. Real hospitals often differ by less.
+    // In log odds. Shares of 27 and 73% differ this much from their swapped form. Real hospitals often differ by less.
     private const double MinSwap = 2;
 
     // A swap must leave at most this part of the difference.

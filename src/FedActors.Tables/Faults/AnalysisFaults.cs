@@ -102,14 +102,14 @@ public static class AnalysisFaults
     /// too low on average, they refer to an earlier time than the job requested, a program sent outcomes that differ
     /// from the target, or no trained model outperformed the initial one. The warning also appears if the entire AUROC
     /// interval is below 0.5, which suggests a swapped outcome or sign.</summary>
-    /// <remedy>Train for more rounds, and check whether the test set differs from the other patients. With differential
-    /// privacy, increase <c>privacy.epsilon</c>.</remedy>
+    /// <remedy>Follow the advice in the warning. For biased risks or a model that did not improve, train for more
+    /// rounds or increase <c>privacy.epsilon</c>. In the other cases, check how the outcome is coded.</remedy>
     public static readonly FaultNumber ModelDoubtful = new(4083, ExitCode.Done);
 
-    /// <summary>Differential privacy limits this result: there are too few patients for the noise level, running
-    /// statistics had to stay at the hospitals, or the private evaluation has a limitation that the warning
+    /// <summary>Differential privacy limits this result: there are too few patients for the noise level, the noise
+    /// may have drowned some of a linear probe's features, or the private evaluation has a limitation that the warning
     /// describes.</summary>
-    /// <remedy>Compare alternative settings with <c>fedactors privacy plan</c>. See
+    /// <remedy>Follow the advice in the warning, or compare settings with <c>fedactors privacy plan</c>. See
     /// [differential-privacy.md](../concepts/differential-privacy.md).</remedy>
     public static readonly FaultNumber NoiseCaveat = new(4084, ExitCode.Done);
 

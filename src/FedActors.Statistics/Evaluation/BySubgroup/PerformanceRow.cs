@@ -4,7 +4,7 @@ using FedActors.Core.Results;
 namespace FedActors.Statistics.Evaluation.BySubgroup;
 
 /// <summary>The test of a model in one group of patients, for all classes together or for one of them. A figure is NaN
-/// if it is hidden, or if it does not apply. Each Low and High are the ends of a 95 % confidence interval.</summary>
+/// if it is hidden, or if it does not apply. Each Low and High are the ends of a 95% confidence interval.</summary>
 /// <param name="Subgroup">The variable that divides the patients, or <see cref="All"/>.</param>
 /// <param name="Level">The group's value of that variable; empty for all patients.</param>
 /// <param name="Class">One class or label of the target; empty for the model as a whole.</param>

@@ -4,7 +4,7 @@ using FedActors.Statistics.Inference;
 namespace FedActors.Statistics.Evaluation.Measures;
 
 /// <summary>The mean of a metric that has one value for each patient, from a script or from a mask.</summary>
-/// <param name="Low">The lower end of the 95 % interval; NaN if only one patient has a value.</param>
+/// <param name="Low">The lower end of the 95% interval; NaN if only one patient has a value.</param>
 /// <param name="High">The upper end of that interval.</param>
 /// <param name="Patients">Those who have a value; NaN if the count is hidden.</param>
 public sealed record CustomMetric(Metric Metric, double Mean, double Low, double High, double Patients)

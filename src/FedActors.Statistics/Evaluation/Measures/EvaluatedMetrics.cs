@@ -3,7 +3,7 @@ using FedActors.Statistics.Inference;
 
 namespace FedActors.Statistics.Evaluation.Measures;
 
-/// <summary>The metrics of a model, with intervals of 95 %.</summary>
+/// <summary>The metrics of a model, with intervals of 95%.</summary>
 public record EvaluatedMetrics : Metrics
 {
     [JsonConstructor]

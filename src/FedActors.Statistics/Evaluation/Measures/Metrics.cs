@@ -152,7 +152,7 @@ public record Metrics
         _ => null,
     } ?? double.NaN;
 
-    /// <summary>The 95 % interval of a metric; null if there is none.</summary>
+    /// <summary>The 95% interval of a metric; null if there is none.</summary>
     public virtual Interval? FindInterval(Metric metric) => FindCustom(metric)?.FindInterval();
 
     /// <summary>The key of a metric in JSON documents: <c>logLoss</c>. A declared metric keeps its name.</summary>

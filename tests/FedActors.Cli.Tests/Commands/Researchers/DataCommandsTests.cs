@@ -136,6 +136,14 @@ public sealed class DataCommandsTests
         Assert.That((exit, output.Contains("FA-9001", StringComparison.Ordinal)), Is.EqualTo((4, false)));
     }
 
+    [TestCase("office", "catch-up", "")]
+    [TestCase("result", "verify", "")]
+    public void An_empty_argument_is_refused(params string[] words)
+    {
+        var (exit, output, _) = Fedactors.RunHere([.. words, "--json"]);
+        Assert.That((exit, output.Contains("has no value", StringComparison.Ordinal)), Is.EqualTo((4, true)));
+    }
+
     [Test]
     public void A_prediction_for_a_value_that_the_model_never_saw_gets_a_note()
     {
