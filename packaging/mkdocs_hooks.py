@@ -17,6 +17,8 @@ CODE_BLOCK = re.compile(r"(^ *```.*?^ *```)", re.MULTILINE | re.DOTALL)
 RELATIVE_LINK = re.compile(r"\]\(([^):#\s]+)(#[^)\s]*)?\)")
 # A line of text directly before the first item of a list.
 TEXT_BEFORE_LIST = re.compile(r"^(?![ #]|- |\d+\. )(.+\n)(?=- |1\. )", re.MULTILINE)
+# The first line of a block in the top two levels of a settings file, with the comment above it.
+SETTINGS_BLOCK = re.compile(r"^(?: *#.*\n)*(?P<indent>(?:  )?)(?P<name>[a-z.-]+) \{$", re.MULTILINE)
 
 SETTINGS_TITLES = {
     "reference": "Job and node settings",
@@ -38,9 +40,26 @@ def on_files(files, config):
     for source, page in ADDED_PAGES.items():
         content = (ROOT / source).read_text(encoding="utf-8")
         if source.endswith(".conf"):
-            content = f"# {SETTINGS_TITLES[Path(source).stem]}\n\nThis is `{source}`.\n\n```text\n{content}```\n"
+            content = f"# {SETTINGS_TITLES[Path(source).stem]}\n\nThis is `{source}`.\n\n{split_settings(content)}"
         files.append(File.generated(config, page, content=content))
     return files
+
+
+def split_settings(text):
+    """Returns a settings file as Markdown, with a heading for each block so that search can link to it."""
+    parts = []
+    start = 0
+    root = ""
+    for block in SETTINGS_BLOCK.finditer(text):
+        root = root if block["indent"] else block["name"]
+        title = f"{root}.{block['name']}" if block["indent"] else root
+        parts += [fence(text[start : block.start()]), f"## {title}\n"]
+        start = block.start()
+    return "\n".join([*parts, fence(text[start:])])
+
+
+def fence(code):
+    return f"```text\n{code.rstrip()}\n```\n" if code.strip() else ""
 
 
 def on_page_markdown(markdown, page, config, files):

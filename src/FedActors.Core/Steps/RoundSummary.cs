@@ -89,9 +89,11 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
         var steps = absences.GroupBy(absence => absence.Round.Step, absence => absence.Hospital);
         var missed = steps.GroupBy(step => NameSome([.. step]), step => step.Key)
             .Select(group => $"{group.Key} (during {TruncatedList.Quote(group)})");
-        return result.Warn(JobFaults.HospitalsAbsent, "Some aggregations lack the patients of absent hospitals: "
+        var incomplete = absences.DistinctBy(absence => absence.Round.Id).Count();
+        return result.Warn(JobFaults.HospitalsAbsent,
+            Invariant($"In {incomplete} of {_rounds.Count} aggregations, there were absent hospitals: ")
             + $"{string.Join("; ", missed)}. 'fedactors rounds explain {absences[0].Round.Id.Round}' gives the reason. "
-            + "To include these patients, run the job again under a different name.");
+            + "To include their patients, run the job again under a different name.");
     }
 
     // A training round that samples hospitals misses only those that it has invited.

@@ -41,7 +41,7 @@ public static class SumFaults
 
     /// <summary>An offer carries a serial number that the hospital has already used, and whose masks it has
     /// erased, or one that is implausibly far ahead.</summary>
-    /// <remedy>An occasional occurrence needs no action, as it only means that a message arrived late. The next attempt
+    /// <remedy>If this is rare, no action is needed, because it only means that a message was late. The next attempt
     /// uses new keys.</remedy>
     public static readonly FaultNumber SecaggStaleRound = new(5010, ExitCode.Failed);
 
