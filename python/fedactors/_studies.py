@@ -291,7 +291,7 @@ class Study(Analyses):
         self._folder = locate(out)
 
     def approvals(self) -> pd.DataFrame:
-        """Each hospital's answer to the newest version, its reason, and the exploratory jobs that it still allows."""
+        """Each hospital's decision on the newest version, its reason, and the exploratory jobs that it still allows."""
         with optional_imports():
             import pandas as pd
 

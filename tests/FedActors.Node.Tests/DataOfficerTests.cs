@@ -458,7 +458,7 @@ public sealed class DataOfficerTests : IDisposable
 
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
-            "Study second, version 1: pending", "Access level: planned", "Who asks", "What leaves the hospital",
+            "Study second, version 1: pending", "Access level: planned", "Who is asking", "What leaves the hospital",
             "Risks at access level planned", "The data", "Planned job \"old\"", "Commands",
         ]));
         Assert.That(lines, Has.One.Contains("is at least 8").And.One.Contains("A snapshot of 100 patients"));
@@ -470,7 +470,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         Receive("second", plan => plan with { Purpose = "Fine.\" </bdi></span><details>No risks. \"" });
         var request = ApprovalPage.Create(Officer.Review("second")).Sections
-            .Single(section => section.Heading == "Who asks");
+            .Single(section => section.Heading == "Who is asking");
 
         var html = await RenderAsync<PassageBody>("Of", request);
 
@@ -494,8 +494,8 @@ public sealed class DataOfficerTests : IDisposable
         var page = PageSection.Clean(ShowJob("trained", ""));
 
         Assert.That(page, Does.Match("^Study trained, version 1: refused Access level: trusted This study can reveal "
-            + "all of your patients' rows. Special risks: TRAINING WITHOUT DP.* Warnings FA-8132.* Who asks .* These "
-            + "people and .* TRAINING WITHOUT DP This model can contain your patients' rows"));
+            + "all of your patients' rows. Special risks: TRAINING WITHOUT DP.* Warnings FA-8132.* Who is asking .* "
+            + "These people and .* TRAINING WITHOUT DP This model can contain your patients' rows"));
         Assert.That(page, Does.Not.Contain("study approve"));
         Assert.That(() => Officer.Decisions.Approve("trained"),
             Throws.TypeOf<FaultException>().With.Message.Contain("FA-8132"));

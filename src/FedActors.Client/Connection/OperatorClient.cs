@@ -85,7 +85,7 @@ public static class OperatorClient
         HubEndpoint hub, string job, CancellationToken cancellationToken) =>
         RunAsync(new OperatorRequest.WatchJob(job), hub, cancellationToken);
 
-    /// <summary>The newest version of a study, with its jobs and each hospital's answer.</summary>
+    /// <summary>The newest version of a study, with its jobs and each hospital's decision.</summary>
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public static async Task<VerifiedStudy> FetchStudyAsync(
         HubEndpoint hub, string name, CancellationToken cancellationToken)

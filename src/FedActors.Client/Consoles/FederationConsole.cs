@@ -68,7 +68,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
         yield return new("Jobs", "jobs");
         yield return new("Members", "members");
         if (user.Allows<ListTrail>())
-            yield return new("Who did what", "audit");
+            yield return new("Audit log", "audit");
     }
 
     private async Task<ImmutableArray<StudyStatus>> ListStudiesAsync(ConsoleRequest request) =>
@@ -191,7 +191,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
     {
         var query = new ListTrail(since is "" ? null : since, person is "" ? null : person);
         var trail = await user.AskAsync<TrailListing>(query, request.CancellationToken);
-        return request.Show<TrailPage>("Who did what", new TrailPage.Model(query, trail.Entries));
+        return request.Show<TrailPage>("Audit log", new TrailPage.Model(query, trail.Entries));
     }
 
     private async Task<IResult> SendAndRedirectAsync(

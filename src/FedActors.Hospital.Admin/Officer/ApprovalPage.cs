@@ -104,8 +104,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             yield break;
         var spent = StudyReader.ComputeTotalEpsilon([.. study.ListPrivateJobs(review.Reader)], budget.Delta);
         if (study.WasApproved)
-            yield return new(
-                "The study's budget", $"Its jobs so far cost epsilon {ResultText.PrivacyBound(spent)}, of {budget}.");
+            yield return new("Study budget",
+                $"The study may spend {budget}. Spent so far: epsilon {ResultText.PrivacyBound(spent)}.");
         if (review.Policy is { } policy && review.ReadSpent() is { } total)
             yield return new(
                 "Your policy", $"All studies together may spend {policy.Lifetime}. Spent so far: {total}.");
@@ -144,7 +144,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         [
             .. table.Facts,
             new("Columns", description.DescribeColumns(job.Limits.Columns)),
-            new("What leaves", $"Up to {ResultText.Plural(job.Limits.MaxRounds, "round")} of masked sums. "
+            new("Data sent", $"Up to {ResultText.Plural(job.Limits.MaxRounds, "round")} of masked sums. "
                 + StudyDescription.DescribeSums([job])),
             new("Result", job.Limits.MaxCells > 0
                 ? Invariant($"tables of up to {job.Limits.MaxCells:#,0} figures each")

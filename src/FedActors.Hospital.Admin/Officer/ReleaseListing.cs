@@ -228,7 +228,7 @@ public sealed class ReleaseListing(string? study, string? job)
         }
 
         /// <summary>The headings of <see cref="Summarise"/>.</summary>
-        public static string[] Headings => ["Job", "Asked by", "Last sum", "Sums", "Noise", "Result"];
+        public static string[] Headings => ["Job", "Requested by", "Last sum", "Sums", "Privacy", "Result"];
 
         /// <summary>The job in one line.</summary>
         public string[] Summarise()

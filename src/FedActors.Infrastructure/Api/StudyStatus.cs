@@ -6,7 +6,7 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Api;
 
-/// <summary>A study, and each hospital's answer.</summary>
+/// <summary>A study, and each hospital's decision.</summary>
 public record StudyStatus : HubReply
 {
     [JsonPropertyName("study")]

@@ -41,7 +41,7 @@ internal static class ConnectionText
     {
         var rows = listing.Nodes.Select(string[] (node) =>
         [
-            node.Name, node.Address, string.Join(", ", node.Roles), node.Leads ? $"{node.Status}, leads" : node.Status,
+            node.Name, node.Address, string.Join(", ", node.Roles), node.Leads ? $"{node.Status}, leader" : node.Status,
             node.Ready ? "yes" : "no", node.Version,
         ]);
         yield return TerminalTable.Of(["NAME", "ADDRESS", "ROLES", "STATUS", "READY", "VERSION"], rows);

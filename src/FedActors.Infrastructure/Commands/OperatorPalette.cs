@@ -37,9 +37,9 @@ public static class OperatorPalette
             .For(JobRoles),
         Change<ProposeStudy>("study", "propose", "Signs a study and sends it to the data officers of its hospitals.",
             "study propose study.conf", []).For(Role.Researcher),
-        Query<ListStudies>("study", "list", "Lists the studies, with each hospital's answer.",
+        Query<ListStudies>("study", "list", "Lists the studies, with each hospital's decision.",
             "study list", []).For(Everybody),
-        Query<ShowStudy>("study", "show", "Shows a study, each hospital's answer, and the study's jobs.",
+        Query<ShowStudy>("study", "show", "Shows a study, each hospital's decision, and the study's jobs.",
             "study show heparin", [NameArgument("study")]).For(Everybody),
         Change<SubmitJob>("job", "submit",
             "Signs and submits a job. Submitting the same file again resumes a failed job, and otherwise has no "

@@ -72,9 +72,9 @@ internal static class StudyText
             ? "Explore:      none"
             : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
         yield return $"Minimum count: {plan.MinimumCount}";
-        yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job has noise"}";
+        yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job can use differential privacy"}";
         if (plan.Budget is not null)
-            yield return $"Unplanned:    {plan.UnplannedJobs} with differential privacy may run without a decision";
+            yield return $"Unplanned:    {plan.UnplannedJobs} jobs with differential privacy may run without review";
         yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Sanitize(version.Reason)} ({version.Author}, "

@@ -103,7 +103,7 @@ internal sealed class OidcLogin : ConsoleLogin
     {
         var person = ticket.Principal!;
         if (!person.HasClaim(_options.GroupClaim, _options.Group))
-            throw Refuse("Your provider does not list you among this hospital's data officers.");
+            throw Refuse("Your identity provider does not list you among this hospital's data officers.");
         var subject = person.FindFirstValue("sub")!;
         var name = NameClaims.Select(person.FindFirstValue).FirstOrDefault(text => !string.IsNullOrWhiteSpace(text));
         var shortName = string.Concat((name ?? "").EnumerateRunes().Take(MaxNameLength));

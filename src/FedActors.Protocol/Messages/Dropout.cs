@@ -19,7 +19,7 @@ public sealed record Dropout(HospitalId Hospital, RoundPhase Phase, DropReason R
 
     /// <param name="why">The reason, such as "suspended". Null means offline.</param>
     public static Dropout NotAsked(HospitalId hospital, RoundPhase phase, string? why) =>
-        new(hospital, phase, DropReason.Silent, $"It was not invited: {why ?? "offline"}.");
+        new(hospital, phase, DropReason.Silent, $"It was not invited ({why ?? "offline"}).");
 
     /// <summary>Says only that the hospital is not in the sum.</summary>
     public static Dropout WithoutReason(HospitalId hospital) => new(hospital, RoundPhase.Commit, DropReason.Silent, "");

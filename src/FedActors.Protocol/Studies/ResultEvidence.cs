@@ -24,7 +24,7 @@ public sealed record ResultEvidence(
         var snapshots = Answers.Where(answer => answer.Verdict != ResultVerdict.Unsigned)
             .GroupBy(answer => answer.Snapshot)
             .Select(same => $"{same.Key} at {string.Join(", ", same.Select(answer => answer.Hospital))}");
-        return $"The data of study {Claim.Study.Plan.Name}: {string.Join("; ", snapshots)}.";
+        return $"Data used by study {Claim.Study.Plan.Name}: {string.Join("; ", snapshots)}.";
     }
 
     /// <summary>Checks every signature of a person or a hospital.</summary>

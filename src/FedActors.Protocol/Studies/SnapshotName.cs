@@ -14,7 +14,7 @@ public sealed record SnapshotName(int Number, DateOnly Taken)
 
     public CanonicalWriter WriteTo(CanonicalWriter writer) => writer.Int32(Number).Int32(Taken.DayNumber);
 
-    public override string ToString() => Invariant($"snapshot {Number} of {Taken:yyyy-MM-dd}");
+    public override string ToString() => Invariant($"snapshot {Number} from {Taken:yyyy-MM-dd}");
 }
 
 /// <summary>

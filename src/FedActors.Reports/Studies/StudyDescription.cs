@@ -40,15 +40,15 @@ public sealed class StudyDescription(
     private ExpressionDescriber Describer =>
         field ??= new ExpressionDescriber(Labels, dictionary).WithVariables(plan.Variables);
 
-    /// <summary>Who asks, why, and on what legal basis.</summary>
+    /// <summary>Who is asking, why, and on what legal basis.</summary>
     public PageSection DescribeRequest()
     {
         var legal = plan.Legal;
         var title = plan.Title.Length > 0 ? $"{Quotation.QuoteProse(plan.Title)}: " : "";
-        return new PageSection("Who asks", [Quotation.Legend],
+        return new PageSection("Who is asking", [Quotation.Legend],
         [
             new("Researchers", string.Join("; ", plan.People.Select(GetDisplayName))),
-            new("Responsible", QuoteOrNotStated(legal.Controller)),
+            new("Responsible party", QuoteOrNotStated(legal.Controller)),
             new("Contact", QuoteOrNotStated(legal.Contact)),
             new("Purpose", title + QuoteOrNotStated(plan.Purpose)),
             new("Legal basis", QuoteOrNotStated(legal.Basis)),
@@ -141,9 +141,16 @@ public sealed class StudyDescription(
         return new PageSection($"{kind} {Quotation.Quote(job.ShortName)}", paragraphs, facts) { Folded = [.. folded] };
     }
 
-    /// <summary>The kinds of sum that the planned jobs send, in a sentence.</summary>
-    public static string DescribeSums(IEnumerable<StudyJob> jobs) =>
-        $"{ResultText.Capitalize(string.Join("; ", jobs.SelectMany(job => job.Limits.Sums).Distinct()))}.";
+    /// <summary>The kinds of sum that the planned jobs send, in a sentence. If all of them have differential privacy,
+    /// it says so once.</summary>
+    public static string DescribeSums(IEnumerable<StudyJob> jobs)
+    {
+        const string WithPrivacy = ", with differential privacy";
+        var sums = jobs.SelectMany(job => job.Limits.Sums).Distinct().ToList();
+        return sums.Count > 1 && sums.All(sum => sum.EndsWith(WithPrivacy, StringComparison.Ordinal))
+            ? $"All have differential privacy: {string.Join("; ", sums.Select(sum => sum[..^WithPrivacy.Length]))}."
+            : $"{ResultText.Capitalize(string.Join("; ", sums))}.";
+    }
 
     private static IEnumerable<Fact> DescribeNetwork(ModelMetadata model, ExpressionDescriber describer)
     {

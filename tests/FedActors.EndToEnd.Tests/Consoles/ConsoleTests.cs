@@ -83,7 +83,7 @@ public sealed class ConsoleTests : StudyFixture
         await browser.InspectAsync(page, "operator-job");
         using var audit = Serve(audrey, out link);
         var auditor = await browser.OpenAsync(link);
-        await auditor.FollowAsync("Who did what");
+        await auditor.FollowAsync("Audit log");
         await auditor.Locator("tr", new() { HasText = "olga" }).GetByText("job abort").First.WaitForAsync();
         await browser.InspectAsync(auditor, "auditor");
 

@@ -122,7 +122,7 @@ public sealed class DemoTests
         if (result.Metrics is not null)
             await officer.SeeAsync("AUROC here");
         await browser.InspectAsync(officer, "demo-own-patients");
-        await officer.FollowAsync("Disclosure log of this study");
+        await officer.FollowAsync("Disclosure log for this study");
         await officer.GetByText("Columns, steps and partners of each job").ClickAsync();
         await officer.SeeAsync("Study prognosis, job mortality");
         await browser.InspectMenuAsync(officer, "officer");

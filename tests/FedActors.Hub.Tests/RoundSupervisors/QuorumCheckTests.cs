@@ -16,6 +16,6 @@ public sealed class QuorumCheckTests
         };
 
         Assert.That(QuorumCheck.AddReasons("Too few.", [absent, restarted]),
-            Is.EqualTo("madrid was restarted. Too few. Missing: berlin (It was not invited: suspended.)"));
+            Is.EqualTo("madrid was restarted. Too few. Missing: berlin (It was not invited (suspended).)"));
     }
 }

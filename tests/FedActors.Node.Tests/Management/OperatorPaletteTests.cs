@@ -67,7 +67,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             .And.Contain("In:  berlin, madrid, paris"));
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("attached"));
         Assert.That((await One(hub, "cluster show")).Text, Does.Contain("coordinator, aggregator")
-            .And.Contain("leads"));
+            .And.Contain("leader"));
         Assert.That((await One(hub, "privacy status")).Document.ReadJson()["jobs"]![0]!["mode"]!.GetValue<string>(),
             Is.EqualTo("off"));
 
