@@ -56,7 +56,7 @@ public sealed class PythonRunnerTests : IDisposable
 
         Assert.That(await ReadAsync(runner, "miller"), Is.Null);
         Assert.That(await ReadAsync(runner, "smith"), Is.EqualTo([0.5f]));
-        Assert.That(_log.Single(), Does.Contain("decoder ended").And.Not.Contain("miller"));
+        Assert.That(_log.Single(), Does.Contain("decoder exited").And.Not.Contain("miller"));
     }
 
     [Test]
