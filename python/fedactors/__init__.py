@@ -94,7 +94,7 @@ _Batch = TypeVar("_Batch")
 def init(weights: Mapping[str, Any]) -> None:
     """Initialises the script. Call it once, before the training loop.
 
-    :param weights: The model's start weights: name -> NumPy array or PyTorch tensor. In a federation, the job's start
+    :param weights: The model's initial weights: name -> NumPy array or PyTorch tensor. In a federation, the job's start
         weights replace the values; names, shapes and types stay. Integer tensors never leave the hospital.
     """
     global _program

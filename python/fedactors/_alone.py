@@ -45,7 +45,7 @@ class Alone:
         for name, values in result.metrics.items():
             known = values[~np.isnan(values)]
             facts.append(f"{name} {known.mean():.4f}" if known.size > 0 else f"no value of {name}")
-        print(f"fedactors: one round without a node: {', '.join(facts)}. Start weights: {START}", file=sys.stderr)
+        print(f"fedactors: one round without a node: {', '.join(facts)}. Initial weights: {START}", file=sys.stderr)
 
     def close(self) -> None:
         pass

@@ -47,10 +47,10 @@ class SimulationTests(unittest.TestCase):
     def test_an_epsilon_alone_turns_on_differential_privacy(self) -> None:
         table = self.study.table_one(["sick"], privacy={"epsilon": 8})
 
-        self.assertIn("for epsilon 8", table.summary().as_text())
+        self.assertIn("epsilon 8", table.summary().as_text())
         self.assertEqual(self.study.table_one(["sick"], epsilon=8).name, table.name)
-        self.assertIn("for epsilon 7", table.update(epsilon=7).summary().as_text())
-        self.assertIn("for epsilon 8", table.update(privacy={"delta": 1e-6}).summary().as_text())
+        self.assertIn("epsilon 7", table.update(epsilon=7).summary().as_text())
+        self.assertIn("epsilon 8", table.update(privacy={"delta": 1e-6}).summary().as_text())
         self.assertEqual(table.update(epsilon=7).update(privacy={"epsilon": 8}).name, table.name)
         self.assertFalse({"epsilon", "privacy"} & set(table.update(epsilon=7).update(privacy=None).job))
         with self.assertRaises(fa.JobError) as refused:

@@ -167,11 +167,11 @@ public sealed class DataOfficerTests : IDisposable
         WritePatients(125);
 
         Officer.Decisions.Renew("trial");
-        Assert.That(await ReadInboxAsync(), Does.Contain("Exploring in study trial")
+        Assert.That(await ReadInboxAsync(), Does.Contain("Exploratory jobs in study")
             .And.Not.Contain("Nothing needs your attention"));
 
         ApproveVersion("trial", 2);
-        Assert.That(await ReadInboxAsync(), Does.Contain("Nothing needs your attention").And.Not.Contain("Exploring"));
+        Assert.That(await ReadInboxAsync(), Does.Contain("Nothing needs your attention").And.Not.Contain("Exploratory"));
 
         Task<string> ReadInboxAsync() => RenderAsync<InboxPage>(
             "View", new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, OldCopy: null));
@@ -450,7 +450,7 @@ public sealed class DataOfficerTests : IDisposable
     {
         Receive("second", plan => plan with
         {
-            Purpose = "Harmless.\nRisks at access level private\n  None.\u001b[8m\u202e",
+            Purpose = "Harmless.\nRisks at access level: private\n  None.\u001b[8m\u202e",
             Jobs = [Compile("second", "old", "analysis = describe, where = \"x >= 8\"")],
         });
 
@@ -459,7 +459,7 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(lines.Where(line => line is [not ' ', ..]), Is.EqualTo((string[])
         [
             "Study second, version 1: pending", "Access level: planned", "Who is asking", "What leaves the hospital",
-            "Risks at access level planned", "The data", "Planned job \"old\"", "Commands",
+            "Risks at access level: planned", "The data", "Planned job \"old\"", "Commands",
         ]));
         Assert.That(lines, Has.One.Contains("is at least 8").And.One.Contains("A snapshot of 100 patients"));
         Assert.That(string.Concat(lines).Where(letter => letter is '\u001b' or '\u202e'), Is.Empty);

@@ -132,11 +132,11 @@ test_that("a training has its metrics, its comparison and the probabilities of i
 test_that("an epsilon alone turns on differential privacy", {
   table <- fa_table_one("died", study, privacy = list(epsilon = 8))
 
-  expect_output(print(table), "for epsilon 8")
+  expect_output(print(table), "epsilon 8")
   expect_equal(fa_table_one("died", study, epsilon = 8)$name, table$name)
-  expect_output(print(update(table, epsilon = 7)), "for epsilon 7")
-  expect_output(print(update(table, privacy = list(delta = 1e-6))), "for epsilon 8")
-  expect_output(print(update(update(table, epsilon = 7), privacy = list(epsilon = 8))), "for epsilon 8")
+  expect_output(print(update(table, epsilon = 7)), "epsilon 7")
+  expect_output(print(update(table, privacy = list(delta = 1e-6))), "epsilon 8")
+  expect_output(print(update(update(table, epsilon = 7), privacy = list(epsilon = 8))), "epsilon 8")
   expect_null(update(table, privacy = NULL)$job$privacy)
   expect_error(fa_table_one(~ age | died, study, by = "sex"), "given twice")
   expect_error(fa_table_one("died", study, epsilon = 8, privacy = list(mode = "off")), "FA-1008")

@@ -26,8 +26,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
 
     public IReadOnlyList<MenuItem> Menu { get; } = [.. ListMenu(user)];
 
-    public string Footnote => "Studies, dictionaries, members and results are checked against their signatures on "
-        + $"their own pages. {UnverifiedReply.FormatNotice("Everything else")}";
+    public string Footnote => "Signatures are verified on the study, dictionary, member and result pages. "
+        + UnverifiedReply.FormatNotice("Everything else");
 
     public void MapPages(IEndpointRouteBuilder routes)
     {
@@ -98,13 +98,13 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
         var dataset = await user.AskAsync<DatasetDetails>(new ShowDataset(name), request.CancellationToken);
         return download
             ? TypedResults.File(Encoding.UTF8.GetBytes(dataset.Dictionary), "text/plain", "dictionary.conf")
-            : request.Show<DictionaryPage>($"Dataset {name}", dataset);
+            : request.Show<DictionaryPage>($"Dataset: {name}", dataset);
     }
 
     private async Task<IResult> ShowStudyAsync(ConsoleRequest request, string study)
     {
         var details = await user.AskAsync<StudyDetails>(new ShowStudy(study), request.CancellationToken);
-        return request.Show<StudyPage>($"Study {study}", details);
+        return request.Show<StudyPage>($"Study: {study}", details);
     }
 
     private async Task<IResult> ShowJobAsync(ConsoleRequest request, string job, int? until)
@@ -128,7 +128,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
         if (model.MayExport)
             model = model with { Note = await DescribeResultAsync(request, status) };
         model = model with { Hospitals = await ListHospitalsAsync(request) };
-        return request.Show<JobPage>($"Job {grid.Job}", model);
+        return request.Show<JobPage>($"Job: {grid.Job}", model);
     }
 
     private Task<DecryptedResult> FetchResultAsync(ConsoleRequest request, string job) =>

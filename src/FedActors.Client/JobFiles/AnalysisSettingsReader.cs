@@ -45,7 +45,7 @@ internal sealed class AnalysisSettingsReader
     /// <summary>The files that are attached to the job.</summary>
     public ImmutableArray<AttachedFile> Files { get; private set; } = [];
 
-    /// <summary>The start weights; null if the job names no file with them.</summary>
+    /// <summary>The initial weights; null if the job names no file with them.</summary>
     public GlobalModel? Weights { get; private set; }
 
     /// <summary>The model that a validation names in <c>model.from</c> or <c>model.file</c>; otherwise null.</summary>

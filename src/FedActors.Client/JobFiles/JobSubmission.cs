@@ -12,7 +12,7 @@ internal sealed record JobSubmission(CompiledJob Compiled)
     /// </summary>
     public ImmutableArray<AttachedFile> Files { get; } = Compiled.Terms.Files;
 
-    /// <summary>Whether the job spells out a finished model or its start weights. The hub can read them.</summary>
+    /// <summary>Whether the job spells out a finished model or its initial weights. The hub can read them.</summary>
     public bool ShowsModel { get; private init; }
 
     /// <summary>Puts a job into a study. The job reads the study's dataset, unless it names another.</summary>

@@ -18,7 +18,7 @@ public sealed class ScriptSection(HoconReader section)
 
     private readonly List<AttachedFile> _files = [];
 
-    /// <summary>The folder of the script's files and of its start weights.</summary>
+    /// <summary>The folder of the script's files and of its initial weights.</summary>
     public string Folder { get; } = Path.GetFullPath(Path.Combine(section.Folder, section.Text(FolderKey, ".")));
 
     /// <summary>The file that starts, as a path in <see cref="Folder"/>, and all files with their contents.</summary>

@@ -29,8 +29,8 @@ internal sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel 
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
             var (number, what) = e is FormatException
-                ? (InputFaults.WrongType, $"The start weights cannot be used. {e.Message}")
-                : (InputFaults.DataFileMissing, $"The start weights cannot be read: {path}.");
+                ? (InputFaults.WrongType, $"The initial weights cannot be used. {e.Message}")
+                : (InputFaults.DataFileMissing, $"The initial weights cannot be read: {path}.");
             throw new FaultException(new Fault(number, what, path,
                 "Run the script once on its own, for example 'python3 train.py'. "
                 + "It writes start.safetensors."));

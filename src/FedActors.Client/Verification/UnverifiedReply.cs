@@ -22,7 +22,7 @@ internal static class UnverifiedReply
 
     /// <summary>Says which parts of an answer nobody has signed.</summary>
     /// <param name="parts">Such as "This answer".</param>
-    public static string FormatNotice(string parts) => $"{parts} is unverified: no signature covers it.";
+    public static string FormatNotice(string parts) => $"{parts} is unverified, because it is not signed.";
 
     /// <summary>FA-8213, for a reply that has failed its check.</summary>
     internal static FaultException CreateVerificationFault(string what) =>

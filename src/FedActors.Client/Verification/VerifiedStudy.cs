@@ -122,7 +122,7 @@ public sealed class VerifiedStudy
             .Select(approval => approval.Hospital).ToList();
         if (reviewers.Count == 0 || DisplayDetails.Jobs.Any(header => header.Name == job && header.IsOver))
             return null;
-        return $"The result of {job} will wait until the data officer of {string.Join(", ", reviewers)} has seen it.";
+        return $"The result of {job} will wait until the data officer at {string.Join(", ", reviewers)} has seen it.";
     }
 
     /// <summary>False only if each hospital of the job that is still in the study has signed that it has not begun the

@@ -134,7 +134,7 @@ public sealed class AnalysisRun
     }
 
     /// <summary>The state of round 1.</summary>
-    /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
+    /// <param name="weights">The job's initial weights; <see cref="GlobalModel.None"/> if it names none.</param>
     public AnalysisState Start(GlobalModel weights) =>
         Guard("starting", () => _analysis.Start(AnalysisState.Empty with { Weights = weights }));
 

@@ -37,7 +37,7 @@ public interface IAnalysis
     RequiredSampleSize? ComputeRequiredSampleSize(int hospitals, IReadOnlyList<IJobData> data) => null;
 
     /// <summary>The state before the first sum of this analysis.</summary>
-    /// <param name="before">What earlier analyses of the job have found, and the job's start weights.</param>
+    /// <param name="before">What earlier analyses of the job have found, and the job's initial weights.</param>
     AnalysisState Start(AnalysisState before) => before;
 
     /// <summary>The question of the next round; null if the analysis is finished.</summary>

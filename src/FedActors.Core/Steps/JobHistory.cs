@@ -71,7 +71,7 @@ public sealed class JobHistory
     // The number of the study's hospitals.
     private int MemberCount { get; init; }
 
-    /// <param name="weights">The job's start weights; <see cref="GlobalModel.None"/> if it names none.</param>
+    /// <param name="weights">The job's initial weights; <see cref="GlobalModel.None"/> if it names none.</param>
     /// <param name="members">The number of the study's hospitals.</param>
     /// <exception cref="FaultException">The weights do not fit the job.</exception>
     public static JobHistory Begin(AnalysisRun run, GlobalModel weights, int members) =>

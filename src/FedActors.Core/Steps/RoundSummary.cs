@@ -91,7 +91,7 @@ public sealed class RoundSummary(AnalysisRun run, Quorum quorum, IReadOnlyList<R
             .Select(group => $"{group.Key} (during {TruncatedList.Quote(group)})");
         var incomplete = absences.DistinctBy(absence => absence.Round.Id).Count();
         return result.Warn(JobFaults.HospitalsAbsent,
-            Invariant($"In {incomplete} of {_rounds.Count} aggregations, there were absent hospitals: ")
+            Invariant($"Hospitals were absent from {incomplete} of {_rounds.Count} aggregations: ")
             + $"{string.Join("; ", missed)}. 'fedactors rounds explain {absences[0].Round.Id.Round}' gives the reason. "
             + "To include their patients, run the job again under a different name.");
     }

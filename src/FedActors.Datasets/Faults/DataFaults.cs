@@ -9,8 +9,8 @@ public static class DataFaults
     /// <remedy>Correct the column name in the job, or add the column to the query.</remedy>
     public static readonly FaultNumber UnknownColumn = new(2003, ExitCode.BadInput);
 
-    /// <summary>The job does not come with its data, and <c>--data</c> does not point to a folder containing the
-    /// file.</summary>
+    /// <summary>The job's data file is not included with the job, and <c>--data</c> does not point to a folder that
+    /// contains it.</summary>
     /// <remedy>Obtain the file from the source given in the message, then pass its folder with
     /// <c>--data DIR</c>.</remedy>
     public static readonly FaultNumber DataNotGiven = new(2010, ExitCode.BadInput);

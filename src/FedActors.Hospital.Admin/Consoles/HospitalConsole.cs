@@ -54,7 +54,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var study = routes.MapGroup("/studies/{study}");
         study.MapGet("", ShowStudy);
         study.MapGet("/approval", (ConsoleRequest visit, string study) =>
-            visit.Show<ApprovalSheet>($"Study {study}", UseCurrentFile(visit).Review(study)));
+            visit.Show<ApprovalSheet>($"Study: {study}", UseCurrentFile(visit).Review(study)));
         study.MapGet("/jobs/{job}", ShowJob);
         study.MapGet("/jobs/{job}/report", ShowReport);
         study.MapPost("/approve", Approve);
@@ -184,7 +184,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowStudy(ConsoleRequest request, string study) =>
-        request.Show<HospitalStudyPage>($"Study {study}", new HospitalStudyPage.Model(Look(request, study), _results));
+        request.Show<HospitalStudyPage>($"Study: {study}", new HospitalStudyPage.Model(Look(request, study), _results));
 
     private IResult ShowJob(ConsoleRequest request, string study, string job)
     {
@@ -196,7 +196,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         {
             Failure = _results.FindFailure(name),
         };
-        return request.Show<HospitalJobPage>($"Job {job}", model);
+        return request.Show<HospitalJobPage>($"Job: {job}", model);
     }
 
     private IResult ShowReport(ConsoleRequest request, string study, string job)

@@ -21,7 +21,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public const string CommandsHeading = "Commands";
 
     public const string WithdrawalNote =
-        "You can withdraw at any time, but whatever has already left cannot be recalled.";
+        "You can withdraw at any time, but anything already released cannot be recalled.";
 
     public static ApprovalPage Create(StudyReview review)
     {
@@ -295,7 +295,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         }
         foreach (var job in review.HeldJobs)
         {
-            yield return $"The result of job {job.Signed.Terms.Name} is waiting for you. Read it, and then release it:";
+            yield return $"The result of job {job.Signed.Terms.Name} needs your review. Read it, and then release it:";
             yield return $"fedactors study show {target} --job {job.Signed.Terms.Name}";
             yield return $"fedactors study release {target} --job {job.Signed.Terms.Name}";
         }

@@ -88,7 +88,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         var entry = review.HeldJobs.FirstOrDefault(held => held.Name == $"{name}.{job}");
         if (entry?.Held is null || new ResultStore(officer.Node.Data).ComputeHash(entry.Name) != entry.Held.Result)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                $"No result of job '{job}' is waiting for you, or this hospital's copy is missing.", name,
+                $"No result of job '{job}' is awaiting review, or this hospital's copy is missing.", name,
                 "'study show' lists the pending results. If a copy is missing, check the disk and the node's log."));
         _checks.RequireSeen(review, entry);
         officer.AppendEvent(

@@ -24,7 +24,7 @@ public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed
     private const string RiskOfFailure =
         "One patient's rows can cause such a failure, and the researchers have seen that this hospital stopped. A job "
         + "can be written to learn about a patient in this way, so read the study's earlier jobs too: many similar "
-        + "ones can be a search for that patient's value. If you cannot explain the failure, refuse the job or "
+        + "ones can be a search for that patient's data. If you cannot explain the failure, refuse the job or "
         + "withdraw from its study before you let jobs with differential privacy continue. Also refuse the job if its "
         + "script is the cause: a running job keeps the old version, and would fail again. Tell its researchers why.";
 

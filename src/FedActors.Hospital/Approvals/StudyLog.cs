@@ -35,7 +35,7 @@ public sealed record StudyLog
     /// <summary>The failures of jobs with differential privacy, in all studies.</summary>
     public IncidentLog Incidents { get; private init; } = IncidentLog.Empty;
 
-    /// <summary>The requests that have exceeded the limit on reading, by their hash.</summary>
+    /// <summary>The requests that have exceeded the parsing limit, by their hash.</summary>
     public ImmutableDictionary<Digest, StudyEvent.RequestTooCostly> TooCostly { get; private init; } = [];
 
     /// <summary>In the order of their arrival.</summary>
@@ -95,7 +95,7 @@ public sealed record StudyLog
                 + names,
             "node.data",
             "Restore the current policy and opt-out list. The data officer then approves or leaves each study again. "
-                + "See 'A virtual machine is restored' in docs/deploy/setup.md.");
+                + "See 'After restoring a virtual machine' in docs/deploy/backup.md.");
     }
 
     /// <summary>Whether a restore has already told the officer that this head is lost.</summary>

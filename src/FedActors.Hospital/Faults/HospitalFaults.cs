@@ -191,9 +191,9 @@ public static class HospitalFaults
 
     /// <summary>The hub or another hospital presented a log head that this node signed but that is missing from its
     /// study log or disclosure log. The node must therefore be running from an [old
-    /// copy](../deploy/backup.md#an-old-copy-of-a-disk) of its disk. A withdrawal, an opt-out or a stricter policy may
+    /// copy](../deploy/backup.md#disk-rollbacks) of its disk. A withdrawal, an opt-out or a stricter policy may
     /// have been lost, so all earlier approvals are void.</summary>
-    /// <remedy>Follow the steps in [A virtual machine is restored](../deploy/backup.md#a-virtual-machine-is-restored).
+    /// <remedy>Follow [the recovery steps](../deploy/backup.md#after-restoring-a-virtual-machine).
     /// The node becomes ready again once the data officer has approved or withdrawn from every pending study.</remedy>
     public static readonly FaultNumber OldCopy = new(8140, ExitCode.Refused);
 

@@ -52,7 +52,7 @@ internal sealed class StartWeights(long nominalPatients, AggregationContext cont
         if (Terms.FindFile(AttachedFile.Start) is not { } file)
             return GlobalModel.None;
         if (context.Site.ReadFile(Terms.Study, file) is not { } bytes || bytes.Length != run.Model!.Bytes)
-            throw Refuse("The job's start weights are damaged, or they do not fit its model.");
+            throw Refuse("The job's initial weights are damaged, or they do not fit its model.");
         return run.Model.ReadParameters(GlobalModel.WithUnknownLayout(bytes, file.Sha256));
     }
 

@@ -31,8 +31,8 @@ internal abstract record Invitation
             return new Complete(participants);
         return new Blocked(JobFaults.TooFewHospitals,
             $"The next aggregation needs {Needed(quorum, participants.Length)}. "
-                + $"{present.Count} of {members.Length} can take part "
-                + $"now. Absent: {NameAbsent(members, absence)}.");
+                + $"Currently, {present.Count} of {members.Length} are available. "
+                + $"Absent: {NameAbsent(members, absence)}.");
     }
 
     /// <summary>Decides about a round of an exact job, which needs all of its hospitals.</summary>

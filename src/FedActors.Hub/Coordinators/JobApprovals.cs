@@ -14,7 +14,7 @@ public sealed record JobApprovals(
 {
     /// <summary>What a researcher can do about hospitals that refuse.</summary>
     public const string WithoutThem =
-        "Ask their data officers. To continue without these hospitals, run 'fedactors study amend'.";
+        "Contact their data officers. To continue without these hospitals, run 'fedactors study amend'.";
 
     /// <summary>The hospitals that will not take part, sorted.</summary>
     public ImmutableArray<HospitalId> Refusing =>

@@ -125,11 +125,11 @@ internal static class JobFailurePolicy
             ? reportedNumber
             : failed.Number;
         var consequence = refused.Any(drop => rules.Require.Contains(drop.Hospital))
-            ? "a hospital that the job requires is missing"
+            ? "a required hospital is missing"
             : "too few hospitals are left";
         var verb = first.Reason == DropReason.Failed ? "failed" : "refused";
         return new Fault(
-            number, $"{prefix} {consequence}, since {FormatNames(refused)} {verb}. {first.Detail}", "", fix);
+            number, $"{prefix} {consequence} because {FormatNames(refused)} {verb}. {first.Detail}", "", fix);
     }
 
     private static string FormatNames(ImmutableArray<Dropout> dropped) =>

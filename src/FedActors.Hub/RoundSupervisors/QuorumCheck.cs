@@ -64,7 +64,7 @@ internal static class QuorumCheck
         var needed = quorum.CountNeeded(participants);
         if (present.Count < needed)
             return (JobFaults.TooFewHospitals,
-                $"Too few hospitals took part: {present.Count}, but the aggregation needs {needed}.");
+                $"Only {present.Count} of the {needed} required hospitals took part.");
         if (quorum.Participation.Require.Except(present).ToArray() is [_, ..] missing)
             return (HubFaults.HospitalRequired,
                 $"The aggregation needs {string.Join(", ", missing)}, which did not take part.");

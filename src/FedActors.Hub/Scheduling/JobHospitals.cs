@@ -86,7 +86,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (number == JobFaults.CannotRunNetwork)
             fix = "Nothing was charged. Once the cause is fixed, submit the job again.";
         if (number == StudyFaults.OtherRevision)
-            fix = "See docs/deploy/setup.md, 'Update a node'.";
+            fix = "See docs/deploy/backup.md, 'Update a node'.";
         if (approvals.Refusing.Any(id => approvals.Answers[id].Number == JobFaults.UnknownAnalysis))
             fix = $"Submit the job again when these hospitals have its analysis ({JobFaults.UnknownAnalysis.Code()}).";
         return new Fault(number ?? StudyFaults.ApprovalRefused,

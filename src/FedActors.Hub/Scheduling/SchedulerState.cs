@@ -53,7 +53,7 @@ public sealed record ScheduledJob(
     public int CountEnds() => Stage.IsOver() || WantsNewestModel ? Repeats + 1 : Repeats;
 
     /// <summary>
-    /// The attached files that the hub must retain for this job. Once the job has a result, the start weights are no
+    /// The attached files that the hub must retain for this job. Once the job has a result, the initial weights are no
     /// longer needed.
     /// </summary>
     public ImmutableArray<AttachedFile> ListNeededFiles(bool hasStudyEnded)

@@ -63,7 +63,7 @@ internal static class StudyText
             + $"{study.Author}";
         yield return $"Purpose:      {UntrustedText.Sanitize(plan.Purpose)}";
         yield return $"People:       {string.Join(", ", plan.People)}";
-        var dataset = $"{plan.Dataset}, with {string.Join(", ", plan.Columns)}";
+        var dataset = $"{plan.Dataset} (columns: {string.Join(", ", plan.Columns)})";
         yield return $"Dataset:      {UntrustedText.Sanitize(dataset)}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";

@@ -20,7 +20,7 @@ public static class ThreadClock
     [ThreadStatic]
     private static TimeSpan _lastTime;
 
-    /// <summary>The usual limit on reading, measured by this clock.</summary>
+    /// <summary>The usual parsing limit, measured by this clock.</summary>
     public static ParsingLimit Limit { get; } = ParsingLimit.Default with { Clock = Read };
 
     /// <summary>Is cheap enough for a loop, because it asks the system at most once in a millisecond.</summary>

@@ -149,7 +149,7 @@ public sealed class MembershipClient : IDisposable
     {
         HttpRequestError.ProxyTunnelError => "The proxy does not connect to the hub.",
         HttpRequestError.NameResolutionError => "This machine cannot resolve the address of the hub or its proxy.",
-        HttpRequestError.ConnectionError => "Neither the hub nor a proxy accepts the connection.",
+        HttpRequestError.ConnectionError => "Could not connect to the hub or a proxy.",
         HttpRequestError.SecureConnectionError => "The server did not present a valid certificate for this hub.",
         _ => "The hub ended the connection. It does so if a key is revoked, or if an invitation has expired.",
     };

@@ -33,7 +33,7 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
     private const double MaxShift = 0.75;
 
     public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
-        "the differences of observed and predicted risks, with differential privacy", Parts.Length,
+        "differences between observed and predicted risks, with differential privacy", Parts.Length,
         Parts.DefaultIfEmpty().Max());
 
     public MaxVectorLengths MaxVectorLengths => new(Parts.Length == 0 ? 0 : Length);

@@ -62,7 +62,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         Math.Max(test.RequiredPatients, plan.Evaluation.MinimumPatients);
 
     private AnalysisLimits DescribeLimits() => Budget.DescribeLimits(
-        "counts and errors of the test patients, with differential privacy", Budget.EvaluationSums,
+        "patient counts and errors for the test set, with differential privacy", Budget.EvaluationSums,
         Budget.PartsPerEvaluation);
 
     private SumStep? CreateSumStep(AnalysisState state)

@@ -101,7 +101,7 @@ public static class Safetensors
         return (layout, numbers);
     }
 
-    /// <summary>Reads start weights, whose tensors may have several types. Integer tensors are left out, because they
+    /// <summary>Reads initial weights, whose tensors may have several types. Integer tensors are left out, because they
     /// stay at the hospitals. All others become binary32, or binary64 if one of them has this type.</summary>
     /// <returns>The layout, and all its numbers in its type.</returns>
     /// <exception cref="FormatException">The file is damaged, or has no real numbers.</exception>

@@ -86,7 +86,7 @@ internal static class ModelRules
             Invariant($"An update of this model has more than {MaxUpdateLength:#,0} numbers."),
             "Use fewer inputs, or smaller hidden layers.");
         var noTensors = SettingFault.Describe(InputFaults.WrongType, "model.start",
-            "The job does not describe its tensors.", "Specify the file with the start weights.");
+            "The job does not describe its tensors.", "Specify the file with the initial weights.");
         if (!model.IsBuiltIn && model.Tensors.IsEmpty)
             return noTensors;
         try

@@ -148,7 +148,7 @@ internal static class TrainingBinder
         {
             if (!plan.IsDecided && !plan.Model.IsNetwork && plan.Context.StartWeights is not null)
                 throw WarmStartMetadata.CreateFault(
-                    "The job has start weights, but not the inputs that they were trained on.");
+                    "The job has initial weights, but not the inputs that they were trained on.");
             return plan;
         }
 

@@ -78,7 +78,7 @@ public static class StudyFaults
     /// <c>fedactors console --config NODE.conf</c>.</remedy>
     public static readonly FaultNumber OnlyNodeCanRead = new(8135, ExitCode.Refused);
 
-    /// <summary>A study or job exceeds the [limit on reading](../research/studies.md#the-limit-on-reading), because it
+    /// <summary>A study or job exceeds the [parsing limit](../research/studies.md#parsing-limits), because it
     /// needs too much time or memory or contains an expression that is nested too deeply. All of a study's planned jobs
     /// share a single limit. The hospital records the refusal and never reads the same request again, and its other
     /// studies are unaffected.</summary>

@@ -12,7 +12,7 @@ public sealed record AttachedFile(string Name, Digest Sha256, long Bytes)
     /// <summary>The name of a network's graphs and frozen weights.</summary>
     public const string Network = "network";
 
-    /// <summary>The name of the start weights, as raw numbers.</summary>
+    /// <summary>The name of the initial weights, as raw numbers.</summary>
     public const string Start = "start";
 
     /// <summary>The most files of one job.</summary>

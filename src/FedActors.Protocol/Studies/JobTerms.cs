@@ -52,7 +52,7 @@ public sealed record JobTerms(
     /// <summary>The full name of <see cref="StartFrom"/>. A job can start only from a job of its own study.</summary>
     public string? EarlierJob => StartFrom is null ? null : Qualify(StartFrom);
 
-    /// <summary>SHA-256 of the start weights that the job brings; null if it brings none.</summary>
+    /// <summary>SHA-256 of the initial weights that the job brings; null if it brings none.</summary>
     public Digest? Weights => FindFile(AttachedFile.Start)?.Sha256;
 
     /// <summary>Null if the job has no file with this name.</summary>
@@ -65,7 +65,7 @@ public sealed record JobTerms(
         return this with { Files = [.. files.OrderBy(attachedFile => attachedFile.Name, StringComparer.Ordinal)] };
     }
 
-    /// <summary>The same terms without start weights.</summary>
+    /// <summary>The same terms without initial weights.</summary>
     public JobTerms WithoutStart() => this with { Files = Files.RemoveAll(file => file.Name == AttachedFile.Start) };
 
     /// <summary>Covers everything that can change a question. It leaves out how long the hub waits.</summary>

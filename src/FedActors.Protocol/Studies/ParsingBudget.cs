@@ -108,7 +108,7 @@ public sealed class ParsingBudget(ParsingLimit limit)
 
     private static FaultException Refuse(string cause)
     {
-        var fault = new Fault(StudyFaults.TooCostly, $"The request exceeds the limit on reading. {cause}", "job",
+        var fault = new Fault(StudyFaults.TooCostly, $"The request exceeds the parsing limit. {cause}", "job",
             "Use fewer interactions, levels or nested variables, or divide the jobs among several studies.");
         _current?._refusal ??= fault;
         return new FaultException(fault);

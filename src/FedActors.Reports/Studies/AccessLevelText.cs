@@ -18,11 +18,11 @@ namespace FedActors.Reports.Studies;
 public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> jobs, long minCount, int colluders)
 {
     /// <summary>The first words of the heading of <see cref="Describe"/>.</summary>
-    public const string Heading = "Risks at access level";
+    public const string Heading = "Risks at access level:";
 
     /// <summary>The risk that remains in each job with differential privacy.</summary>
-    public const string SideChannels = "Epsilon covers neither the duration nor the failure of a job, which can "
-        + "reveal a patient's value to the researchers and the hub. Formulas and built-in models keep timing "
+    public const string SideChannels = "Epsilon does not cover how long a job takes or whether it fails. Either can "
+        + "reveal a patient's data to the researchers and the hub. Formulas and built-in models keep timing "
         + "differences small, but check that no filter or variable singles out a few patients.";
 
     // Each exact statistic is an equation about the patients. A security review reconstructed rows from results of this
@@ -214,7 +214,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         if (plan.UnplannedJobs > 0)
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
-                    + "officer sees first, so nobody can check whether one is crafted to reveal a patient's value "
+                    + "officer sees first, so nobody can check whether one is crafted to reveal a patient's data "
                     + "through its duration or failure. Such a job may supply its own network and initial weights.");
         if (MayShowHospitals)
             yield return CreateRisk(

@@ -63,7 +63,7 @@ public static class Dossier
             Invariant($"On the hospital's node. It is deleted after {words.Plan.Ends:yyyy-MM-dd} or on ")
             + "withdrawal or retraction, and is never included in the node's backups. FedActors does not encrypt the "
             + "disk."),
-        new("Job files", "A job can include a network and start weights. Hospitals delete them when the study ends, "
+        new("Job files", "A job can include a network and initial weights. Hospitals delete them when the study ends, "
             + "or earlier. The hub keeps a network for as long as it keeps the job's result."),
         new("Totals", "On the hospitals' nodes, until the job has ended."),
         new("Results", "At the hospitals and with the researchers. The hub keeps an encrypted copy. When the study "

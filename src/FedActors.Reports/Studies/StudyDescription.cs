@@ -148,7 +148,7 @@ public sealed class StudyDescription(
         const string WithPrivacy = ", with differential privacy";
         var sums = jobs.SelectMany(job => job.Limits.Sums).Distinct().ToList();
         return sums.Count > 1 && sums.All(sum => sum.EndsWith(WithPrivacy, StringComparison.Ordinal))
-            ? $"All have differential privacy: {string.Join("; ", sums.Select(sum => sum[..^WithPrivacy.Length]))}."
+            ? $"All are differentially private: {string.Join("; ", sums.Select(sum => sum[..^WithPrivacy.Length]))}."
             : $"{ResultText.Capitalize(string.Join("; ", sums))}.";
     }
 

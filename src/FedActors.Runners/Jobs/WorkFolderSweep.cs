@@ -1,6 +1,6 @@
 //  The work folders of jobs that are not open
 //      A day after the last task:   delete the patients. They are still there only if the node stopped or crashed.
-//      30 days after the last task: delete the whole folder, with the program's log and the job's lasting folder.
+//      30 days after the last task: delete the whole folder, with the program's log and the job's persistent folder.
 //  Clock:    the 30 days count by the confirmed time. The patients are only a copy of the snapshot, so they need not.
 //  Restart:  the first sweep comes after an hour. So the hub has an hour to offer its round again.
 

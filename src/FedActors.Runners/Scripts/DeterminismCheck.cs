@@ -1,6 +1,6 @@
 //  Whether a script's update depends only on its task
 //      A node may start a script anew between any two rounds, for example to make room for another job. So a simulation
-//      repeats one round in a new process, with the same seed and a copy of the job's lasting folder.
+//      repeats one round in a new process, with the same seed and a copy of the job's persistent folder.
 //  Cause:    if the updates differ, a second new process runs. If the two new ones agree, the first process has
 //            remembered something. Otherwise the script draws random numbers that the task's seed does not decide.
 

@@ -14,7 +14,7 @@ public static class RegressionFaults
 
     /// <summary>The inputs predict the outcome perfectly for some patients, for example because every patient with a
     /// particular sign has cancer. The best-fitting coefficient is then infinite, so the result carries this warning
-    /// and gives no estimate for that coefficient and no p-values at all. A simulation may also show this number next
+    /// and gives no estimate for that coefficient and no p-values at all. A simulation may also show this code next
     /// to a hospital whose local model cannot be fitted, which does not affect the federated model.</summary>
     /// <remedy>Leave out the input, merge rare values, or set <c>training.l2</c> above 0. In a regression, this key is
     /// called <c>l2</c>.</remedy>

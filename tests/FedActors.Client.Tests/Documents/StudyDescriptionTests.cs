@@ -178,7 +178,7 @@ public sealed class StudyDescriptionTests
         var access = new AccessLevelText(plan, [], StudyPlan.DefaultMinimumCount, colluders: 1);
         var words = new StudyDescription(plan, [], new DataDictionary(), AnalysisCatalog.BuiltIn, access);
 
-        var risks = Dossier.ListSections(words).Single(section => section.Heading == "Risks at access level private");
+        var risks = Dossier.ListSections(words).Single(section => section.Heading == "Risks at access level: private");
 
         Assert.That(PageSection.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
     }

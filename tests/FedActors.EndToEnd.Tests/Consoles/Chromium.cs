@@ -74,9 +74,9 @@ internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyn
     }
 
     /// <summary>Saves the top of a page. The target <c>Pictures</c> copies it for the README.</summary>
-    public static async Task TakePictureAsync(IPage page, string name)
+    public static async Task TakePictureAsync(IPage page, string name, int height = 930)
     {
-        await page.SetViewportSizeAsync(960, 930);
+        await page.SetViewportSizeAsync(960, height);
         await page.EvaluateAsync("window.scrollTo(0, 0)");
         await page.ScreenshotAsync(new() { Path = Locate($"readme/{name}.png"), Caret = ScreenshotCaret.Initial });
     }

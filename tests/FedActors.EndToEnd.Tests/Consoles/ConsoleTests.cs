@@ -129,7 +129,7 @@ public sealed class ConsoleTests : StudyFixture
             using var officer = new ConsoleClient(InviteOfficer(hospital));
             await officer.LogInAsync();
             Assert.That(() => officer.GetAsync("").Result.Html,
-                Does.Contain("Job trial.extra is waiting for you").After(60_000, 50));
+                Does.Contain("Job trial.extra needs your review").After(60_000, 50));
             Assert.That(CountReleases(hospital), Is.Zero);
             var page = await officer.GetAsync("studies/trial/jobs/extra");
             Assert.That((await officer.ApproveAsync(page, "studies/trial/jobs/extra/approve")).Status, Is.EqualTo(200));

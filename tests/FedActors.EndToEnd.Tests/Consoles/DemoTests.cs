@@ -39,7 +39,7 @@ public sealed class DemoTests
 
     private static async Task ApproveAsync(Chromium browser, IPage researcher, IPage officer)
     {
-        await researcher.SeeAsync("The data officer of amsterdam");
+        await researcher.SeeAsync("The data officer at amsterdam");
         await browser.InspectAsync(researcher, "demo-waiting");
         await researcher.FollowAsync("Job prognosis.mortality");
         await researcher.SeeAsync("No aggregation has ended yet");
@@ -84,7 +84,7 @@ public sealed class DemoTests
     {
         await researcher.SeeAsync("Read the report");
         await browser.InspectAsync(researcher, "demo-job");
-        await Chromium.TakePictureAsync(researcher, "federation-console");
+        await Chromium.TakePictureAsync(researcher, "federation-console", height: 1380);
         var stage = await researcher.InnerTextAsync("#stage");
 
         var download = await researcher.RunAndWaitForDownloadAsync(() => researcher.GetByText("Download").ClickAsync());

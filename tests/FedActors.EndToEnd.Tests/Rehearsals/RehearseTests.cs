@@ -153,7 +153,7 @@ public sealed class RehearseTests
             Is.EqualTo([1, 7, 6, 1]), progress);
         Assert.That(progress.Split("has arrived, with 44000000 bytes"), Has.Length.EqualTo(1 + 3), progress);
         var database = Directory.GetFiles(job.PathOf("out", "nodes", "hub"), "state.db*", SearchOption.AllDirectories);
-        // The hub keeps the result, and the start weights of a planned job.
+        // The hub keeps the result, and the initial weights of a planned job.
         Assert.That(database.Sum(file => new FileInfo(file).Length) / (double)numbers.Length, Is.InRange(2, 2.2));
     }
 

@@ -39,7 +39,7 @@ public sealed class InvitationTests
         var blocked = Blocked(Ask(Plan, "bcd"));
 
         Assert.That(blocked.Number, Is.EqualTo(JobFaults.TooFewHospitals));
-        Assert.That(blocked.Reason, Does.Contain("3 of 6 can take part now").And.Contain("b, c, d (offline)"));
+        Assert.That(blocked.Reason, Does.Contain("3 of 6 are available").And.Contain("b, c, d (offline)"));
     }
 
     [Test]

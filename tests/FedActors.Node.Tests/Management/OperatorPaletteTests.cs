@@ -114,9 +114,9 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await One(hub, "job abort", "small");
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), _timeout.Token);
         Assert.That(string.Join(' ', await ExportWarnings(hub)),
-            Does.Contain("absent hospitals: rome (during ").And.Contain("The job did not finish.")
+            Does.Contain("aggregations: rome (during ").And.Contain("The job did not finish.")
                 .And.StartWith(AnalysisLimits.RowsWarning));
-        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("absent hospitals: rome (during "));
+        Assert.That((await One(hub, "job show", "small")).Text, Does.Contain("aggregations: rome (during "));
 
         async Task WatchUntil(string words)
         {

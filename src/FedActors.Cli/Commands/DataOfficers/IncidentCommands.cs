@@ -103,7 +103,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
     {
         var target = $"{incident.Study} --config {config}";
         var job = incident.Failures[^1].GetShortName();
-        return new PageSection($"Incident {incident.Number} is waiting for you",
+        return new PageSection($"Incident {incident.Number} needs your review",
         [
             incident.Describe(),
             incident.Risk,

@@ -213,11 +213,11 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 PrintResult(result, resultStore.Locate($"{study}.{job}"));
             if (review.StudyLog.FindJob($"{study}.{job}") is { } loggedJob
                 && review.ExplainWait(loggedJob) is { } waitReason)
-                terminal.OutputText.WriteLine($"\nJob {job} of {loggedJob.Signed.Author} is waiting for you. "
+                terminal.OutputText.WriteLine($"\nJob {job} by {loggedJob.Signed.Author} needs your review. "
                     + $"{waitReason}\nTo approve it: fedactors study approve {study} --config {config} --job {job}");
             if (isHeld)
                 terminal.OutputText.WriteLine(
-                    $"\nThis result is waiting for you. To release it: fedactors study release {study} --config "
+                    $"\nThis result needs your review. To release it: fedactors study release {study} --config "
                         + $"{config} --job {job}");
         });
     }
