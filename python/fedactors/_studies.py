@@ -291,7 +291,11 @@ class Study(Analyses):
         self._folder = locate(out)
 
     def approvals(self) -> pd.DataFrame:
-        """Each hospital's decision on the newest version, its reason, and the exploratory jobs that it still allows."""
+        """Each hospital's decision on the newest version, and its reason.
+
+        ``away`` says whether the hospital is offline or suspended, and ``jobs_left`` counts the exploratory jobs that
+        it still allows. Unplanned jobs with differential privacy are not counted.
+        """
         with optional_imports():
             import pandas as pd
 

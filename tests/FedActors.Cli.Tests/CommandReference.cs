@@ -67,7 +67,7 @@ internal static class CommandReference
     {
         var line = $"- `{symbol.Name}`: {symbol.Description}";
         // A default that depends on the machine, such as the user's name, must be described in words.
-        if (defaults is null or bool || line.Contains("Default: ", StringComparison.Ordinal))
+        if (defaults is null or bool or "" || line.Contains("Default: ", StringComparison.Ordinal))
             return line;
         return string.Create(CultureInfo.InvariantCulture, $"{line} Default: `{defaults}`.");
     }

@@ -170,9 +170,9 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
             or NullReferenceException or InvalidOperationException or ArgumentException)
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
-                File.Exists(file) ? "The file is not a model of this version." : "There is no trained model.", file,
-                "Specify the folder of a finished run, for example out/breast-tumour. Runs from older versions must be "
-                    + "repeated."));
+                File.Exists(file) ? "This version finds no model in the file." : "There is no trained model.", file,
+                "Specify the result folder that a researcher exported or a simulation wrote, such as out/stroke. If it "
+                    + "comes from an older version, run the job again."));
         }
     }
 

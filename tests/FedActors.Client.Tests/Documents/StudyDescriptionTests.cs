@@ -180,7 +180,7 @@ public sealed class StudyDescriptionTests
 
         var risks = Dossier.ListSections(words).Single(section => section.Heading == "Risks at access level: private");
 
-        Assert.That(PageSection.Clean($"{risks}"), Does.Contain("neither the duration nor the failure"));
+        Assert.That(PageSection.Clean($"{risks}"), Does.Contain("how long a job takes or whether it fails"));
     }
 
     [Test]
