@@ -57,7 +57,7 @@ public sealed record HospitalDecision(string Hospital, ApprovalStatus Status, st
             .Where(decision => decision.Status is ApprovalStatus.Refused or ApprovalStatus.Withdrawn).ToList();
         if (refusals.Count > 0)
             throw new FaultException(new Fault(StudyFaults.ApprovalRefused,
-                $"Not every hospital takes part. {string.Join(' ', refusals)}", study,
+                $"Not every hospital is taking part. {string.Join(' ', refusals)}", study,
                 "Ask the data officers what to change, or amend the study to leave these hospitals out."));
         return decisions.All(decision => decision.Status == ApprovalStatus.Approved);
     }

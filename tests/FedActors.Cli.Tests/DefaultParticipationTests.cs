@@ -32,7 +32,7 @@ public sealed class DefaultParticipationTests
 
         var withAll = (double)Run("privacy", "plan", job, "--set", "job.participation.minimum=30")["signalToNoise"]!;
         Assert.That(byDefault / withAll, Is.EqualTo(Math.Sqrt(23.0 / 29)).Within(1e-6));
-        Assert.That(Fedactors.RunHere("privacy", "plan", job).Output, Does.Match("may be missing +6 of the 30"));
+        Assert.That(Fedactors.RunHere("privacy", "plan", job).Output, Does.Match("may drop out +6 of the 30"));
     }
 
     private static string WriteJob(MadeUpClinic clinic, int hospitals, string keys)

@@ -29,7 +29,7 @@ public sealed class DeclaredDataTests : IDisposable
         Assert.That(Math.Exp(model.Parameters[0]), Is.EqualTo(0.25).Within(1e-5));
     }
 
-    [TestCase("'ward ' || range AS x", "inputs = [treated, x]", "FA-2075", "different words")]
+    [TestCase("'ward ' || range AS x", "inputs = [treated, x]", "FA-2075", "distinct text values")]
     [TestCase("1 AS x", "inputs { treated {}, old { missing = drop } }", "FA-1003", "missing")]
     [TestCase("if(range = 7, '<5', (5 + range % 97)::text) AS x", "", "FA-2070", "To take the limit as the value")]
     [TestCase("'3,' || (100 + range % 97) AS x", "", "FA-2070", "Specify what a comma means")]

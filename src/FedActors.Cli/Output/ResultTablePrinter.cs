@@ -31,7 +31,7 @@ internal static class ResultTablePrinter
     {
         if (result.Patients?.Dropped is not null)
             console.WriteLine(
-                $"Selected, but dropped: {result.FormatDroppedPatients()} patients (a noisy count).");
+                $"Patients without usable data: {result.FormatDroppedPatients()} (a noisy count).");
     }
 
     /// <param name="explains">Whether to say how to read each table, as the report does.</param>

@@ -218,7 +218,7 @@ public sealed class HubEndpoint : IDisposable
                 if (!isSafe || Leader.ListNodes().Length == 1)
                     throw;
                 if (failedAt is null)
-                    _progress.WriteLine($"{e.Faults[0].What} Waiting for a leader that answers.");
+                    _progress.WriteLine($"{e.Faults[0].What} Waiting for a leader to respond.");
                 failedAt ??= Clock.GetTimestamp();
                 if (!await AwaitLeaderAsync(failedAt.Value, cancellationToken))
                     throw;
@@ -271,7 +271,7 @@ public sealed class HubEndpoint : IDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
-            throw new HttpRequestException(HttpRequestError.ConnectionError, "The node does not answer.", e);
+            throw new HttpRequestException(HttpRequestError.ConnectionError, "The node is not responding.", e);
         }
     }
 }

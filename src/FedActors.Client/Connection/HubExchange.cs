@@ -222,7 +222,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             catch (TimeoutException)
             {
                 hub.RetireConnection();
-                throw CreateUnreachableFault(hub, "the hub accepted the connection, but does not answer"
+                throw CreateUnreachableFault(hub, "the hub accepted the connection, but is not responding"
                     + (kind == RequestKind.Change ? ". The hub may still run the command if it wakes up" : ""));
             }
         }
@@ -282,7 +282,7 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
         // The client cancels a connection that nobody answers. That is no interruption by the user.
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {
-            throw CreateUnreachableFault(hub, "nobody answers at this address");
+            throw CreateUnreachableFault(hub, "there is no response from this address");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -294,9 +294,9 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
     private static string DescribeNetworkError(Exception failure) =>
         (failure as HttpRequestException)?.HttpRequestError switch
         {
-            HttpRequestError.ProxyTunnelError => "the proxy does not connect to it",
+            HttpRequestError.ProxyTunnelError => "the proxy could not connect to it",
             HttpRequestError.NameResolutionError => "this machine cannot resolve its address or its proxy's",
-            HttpRequestError.ConnectionError => "nobody accepts a connection at this address",
+            HttpRequestError.ConnectionError => "nothing is accepting connections at this address",
             HttpRequestError.SecureConnectionError => "the TLS handshake failed, or its certificate is not valid",
             HttpRequestError.InvalidResponse => NotAnEndpoint,
             _ => ClosedEarly,

@@ -113,7 +113,7 @@ public static class OperatorClient
         var study = await FetchStudyAsync(hub, export.Job.Terms.Study, cancellationToken);
         if (study.FindVersion(export.Study.Hash) is null)
             throw UnverifiedReply.CreateVerificationFault(
-                $"The hub sent a result that belongs to no version of '{study.Plan.Name}'.");
+                $"The hub sent a result that does not belong to any version of '{study.Plan.Name}'.");
         return result;
     }
 
@@ -203,7 +203,7 @@ public static class OperatorClient
     }
 
     private static FaultException CreateMissingFileFault(AttachedFile file) => new(new Fault(JobFaults.FileNotAtHub,
-        $"The hub lacks the job's file '{file.Name}', whose SHA-256 is {file.Sha256}.", "",
+        $"The hub does not have the job's file '{file.Name}', whose SHA-256 is {file.Sha256}.", "",
         "On the machine that has this file, repeat the command that sent the study or the job."));
 
     private static async Task<TReply> ReceiveAsync<TReply>(

@@ -106,7 +106,7 @@ public sealed class JobDraft
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
             ? $"data.query = {HoconWriter.FormatText(_query)}"
             : $"data.query = \"\"\"\n    {_query}\n  \"\"\"");
-        return "# Drafted by 'fedactors data describe'. Leave out the columns that nobody knows before the outcome.\n"
+        return "# Drafted by 'fedactors data describe'. Leave out the columns that are not known before the outcome.\n"
             + $"job {{\n  {string.Join("\n  ", lines)}\n}}\n";
     }
 

@@ -23,7 +23,7 @@ public static class OutputFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path,
+                $"Could not write the file: {e.Message.TrimEnd('.')}.", path,
                 "Specify a file in a different folder."));
         }
     }
@@ -39,7 +39,7 @@ public static class OutputFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"A file cannot be written: {e.Message.TrimEnd('.')}.", where,
+                $"Could not write a file: {e.Message.TrimEnd('.')}.", where,
                 "Choose a location that this user can write to, and run the command again."));
         }
     }

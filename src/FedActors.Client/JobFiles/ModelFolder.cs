@@ -53,7 +53,7 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException || IsDamage(e))
         {
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
-                $"'{folder}' holds no result that can be read.", Locate(model),
+                $"'{folder}' does not contain a readable result.", Locate(model),
                 "Specify the folder that 'simulate' or 'job run' wrote. A relative path starts from the job file's "
                 + "folder. In a study's plan, you can also specify another job of the plan."));
         }

@@ -61,7 +61,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
         {
             if (lineage.Contains(origin))
                 throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
-                    $"Job '{origin.FindName()}' waits for a job that needs its own model.",
+                    $"Job '{origin.FindName()}' depends on a job that in turn needs its model.",
                     $"{origin.Path}: job.{origin.ChooseOriginKey()}", "Remove this key, or specify another job."));
             lineage.Push(origin);
         }

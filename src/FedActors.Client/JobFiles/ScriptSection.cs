@@ -96,7 +96,8 @@ public sealed class ScriptSection(HoconReader section)
         var content = File.ReadAllBytes(source.FullName);
         var file = AttachedFile.Of(name, content);
         if (ScriptFiles.IsSource(name) && ScriptFiles.ReadLines(file, content) is null)
-            section.Report(InputFaults.WrongType, $"No officer could read '{path}'.", FilesKey, ScriptFiles.SourceRule);
+            section.Report(InputFaults.WrongType, $"A data officer would not be able to read '{path}'.",
+                FilesKey, ScriptFiles.SourceRule);
         _files.Add(file);
     }
 

@@ -130,7 +130,7 @@ public static class StudyFile
     {
         var items = study.Texts(key);
         if (items.Count == 0 && !study.IsFaulty(key))
-            study.Report(InputFaults.MissingKey, $"The study lists no {key}.", key, $"Write {key} = [a, b, c].");
+            study.Report(InputFaults.MissingKey, $"The study has no {key} listed.", key, $"Write {key} = [a, b, c].");
         return [.. items.Distinct()];
     }
 

@@ -28,7 +28,7 @@ internal sealed class TargetSection(SettingReader records)
 
     // Text reports a missing key.
     private static string ReadColumn(HoconReader section, string key) => section.Has(key)
-        ? section.NonEmptyText(key, "The name of the column is empty.", "Name a column of the query.")
+        ? section.NonEmptyText(key, "The column name is empty.", "Specify a column that the query returns.")
         : section.Text(key);
 
     private TargetSettings ReadTargetSection(HoconReader section)

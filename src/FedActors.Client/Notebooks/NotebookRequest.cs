@@ -112,7 +112,7 @@ public sealed record NotebookRequest
         JsonObject columns => DictionaryFile.Parse(
             $"{DictionaryFile.Key} {HoconWriter.FormatValue(columns)}", HoconReader.Notebook, DictionarySection.Read),
         JsonValue path => DictionaryFile.Read($"{path}", DictionarySection.Read),
-        _ => throw CreateUsageFault("A dictionary is a file, or has one entry for each column."),
+        _ => throw CreateUsageFault("A dictionary must be a file or have one entry per column."),
     };
 
     public DataFrame RequireFrame() =>
@@ -124,7 +124,7 @@ public sealed record NotebookRequest
         JsonObject keys =>
             new JobSource(FormatHocon("job", ExpandEpsilon(ResultReference.NameModels(keys))), HoconReader.Notebook),
         JsonValue path => JobSource.Read($"{path}"),
-        _ => throw CreateUsageFault("A job is a file, or has a name for each of its keys."),
+        _ => throw CreateUsageFault("A job must be a file or a set of named keys."),
     };
 
     /// <summary>The text of a file with one section. An argument in Python or R has '_' where a key has '-'.</summary>

@@ -40,10 +40,11 @@ internal sealed class ScriptPredictor(NotebookRequest request, TrainedModel mode
     public async Task<double[]> PredictAsync(CancellationToken cancellationToken)
     {
         if (model.Metadata.Outcome == OutcomeKind.Nothing)
-            throw Refuse("The job has no target, so its script sends no predictions.", "Name a target.");
+            throw Refuse("The job has no target, so its script sends no predictions.", "Specify a target.");
         var file = request.Job is null ? null : request.ReadJob().Rename(model.Job).Open(request.ReadDefinitions());
         if (file is not { RunsScript: true })
-            throw Refuse("Only its script can apply this model, and no job names it.", "Train the model again.");
+            throw Refuse("Only its script can apply this model, and no job specifies that script.",
+                "Train the model again.");
         var run = file.Check(AddDictionary(file.Read()), hospitals);
         var job = TrainableModel.Find(run.Model)!.WithDesign(model.Design).Weights;
         var source = request.RequireFrame().ToSource();

@@ -26,7 +26,7 @@ public sealed class StudyDraft
     public StudyDraft(JsonNode? study, string? person)
     {
         if (study is not JsonObject keys)
-            throw NotebookRequest.CreateUsageFault("A study is a file, or has a name for each of its keys.");
+            throw NotebookRequest.CreateUsageFault("A study must be a file or a set of named keys.");
         _keys = keys.Where(key => key.Key != JobsKey).ToDictionary();
         if (person is not null)
             _keys.TryAdd("people", HoconWriter.CreateList([person]));

@@ -69,7 +69,7 @@ public sealed class Enrolment(
     /// <summary>Returns when the office has admitted the member.</summary>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        progress.WriteLine($"Waiting for the office. Read it this code by telephone: {Code}");
+        progress.WriteLine($"Waiting for the office. Read this code to them over the telephone: {Code}");
         while (folder.IsWaiting)
         {
             await Task.Delay(Interval, progress.Clock, cancellationToken);

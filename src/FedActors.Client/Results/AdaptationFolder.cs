@@ -25,7 +25,7 @@ public sealed class AdaptationFolder
         var holdsModel = File.Exists(Locate("model.json")) || File.Exists(Path.Combine(Own, "model.json"));
         if (File.Exists(Locate("result.json")) || holdsModel && !File.Exists(Locate(SummaryFile)))
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                "The folder holds the result of a job. The adapted model must not replace it.", path,
+                "The folder contains the result of a job. The adapted model must not replace it.", path,
                 "Specify a different folder with --out."));
     }
 

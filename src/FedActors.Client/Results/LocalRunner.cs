@@ -7,7 +7,8 @@ namespace FedActors.Client.Results;
 public sealed class LocalRunner : IAsyncDisposable
 {
     /// <summary>The note of a simulation or a rehearsal on a machine without a sandbox.</summary>
-    public const string NoSandbox = "The network runs without a sandbox here. A hospital's node would refuse that.";
+    public const string NoSandbox =
+        "The network is running without a sandbox here. A hospital's node would refuse that.";
 
     private readonly string _graphPath = Path.GetTempFileName();
 

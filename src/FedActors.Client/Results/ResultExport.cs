@@ -48,8 +48,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         new ResultFolder(folder).MarkOutdated(outdatedWarning);
         if (ListUnreachableHospitals(decrypted.Evidence, study) is [_, ..] unreachable)
             progress.Note(
-                $"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unreachable)} cannot be reached now and may "
-                + "have replaced the data behind this result.");
+                $"{StudyFaults.ResultOutdated.Code()}: {string.Join(", ", unreachable)} is currently unreachable "
+                + "and may have replaced the data behind this result.");
         return outdatedWarning is null ? result : result.Warn(StudyFaults.ResultOutdated, outdatedWarning);
     }
 

@@ -227,7 +227,7 @@ public sealed class ResultFolder(string path)
     {
         if (File.Exists(GetPath("summary.json")))
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                "The folder holds the results of a simulation.", path, "Specify a different folder with --out."));
+                "The folder contains the results of a simulation.", path, "Specify a different folder with --out."));
     }
 
     private static string DescribeOrigin(ResultEvidence evidence)
@@ -235,8 +235,8 @@ public sealed class ResultFolder(string path)
         var plan = evidence.Claim.Study.Plan;
         var job = evidence.Claim.Job.Compiled.FirstRun;
         var status = plan.Jobs.Any(planned => planned.FirstRun.Hash == job.Hash)
-            ? $"Version {plan.Version} of the study plans this job."
-            : $"This result is exploratory: version {plan.Version} of the study does not plan its job.";
+            ? $"This job is planned in version {plan.Version} of the study."
+            : $"This result is exploratory: its job is not planned in version {plan.Version} of the study.";
         return $"{evidence.DescribeData()} {status}";
     }
 

@@ -67,7 +67,7 @@ internal sealed class ResultFolderVerifier(string path)
             {
                 if (Read(name, HashFile) != HashFile(Path.Combine(scratch.FullName, name)))
                     throw CreateChangedFault(
-                        name, "The file does not follow from the signed result. It was changed, or "
+                        name, "The file does not match the signed result. It was changed, or "
                         + "another version of FedActors wrote it.");
             }
             return new VerifiedFiles(result, matching, expected.RemoveRange(matching), present.RemoveRange(matching));

@@ -20,7 +20,7 @@ public static class StudyFolder
     public static void Write(string folder, StudyIndexView index, ProgressLog progress)
     {
         var indexPath = WritePage(IndexFile, PageRenderer.Render(index));
-        progress.WriteLine($"The index of the study's reports is {indexPath}.");
+        progress.WriteLine($"The index of the study's reports is in {indexPath}.");
 
         var results = index.Outcomes.Select(outcome => outcome.Result).OfType<JobResult>().ToList();
         foreach (var trained in index.Outcomes.Where(outcome => outcome.Result?.ModelSha256 is not null))
@@ -28,7 +28,7 @@ public static class StudyFolder
             var card = ModelCardView.Collect(index.Study, trained.Result!, results, index.IsSimulation);
             var cardPath = WritePage(StudyIndexView.GetModelCardFileName(trained.Job), PageRenderer.Render(card));
             progress.WriteLine(
-                $"The model card for job {trained.Job}, including the study's evaluations, is {cardPath}.");
+                $"The model card for job {trained.Job}, including the study's evaluations, is in {cardPath}.");
         }
 
         string WritePage(string name, string html)

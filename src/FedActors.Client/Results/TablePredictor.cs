@@ -149,8 +149,8 @@ public sealed class TablePredictor
         table = new DictionaryCheck(table, source).Apply(unbounded);
         var check = new DictionaryCheck(table, source);
         var notes = needed.Entries.Where(column => !check.Passes(column)).Select(column =>
-            $"'{column.Name}' leaves its range of {FormatBound(column.Minimum)} to {FormatBound(column.Maximum)}. "
-            + "These predictions extrapolate. Check the unit.");
+            $"'{column.Name}' has values outside its range of {FormatBound(column.Minimum)} to "
+            + $"{FormatBound(column.Maximum)}. These predictions extrapolate. Check the unit.");
         return table with { Notes = [.. table.Notes, .. notes] };
 
         static string FormatBound(double? end) => end is { } number ? NumberText.Of(number) : "any number";
@@ -192,7 +192,7 @@ public sealed class TablePredictor
     {
         var design = _model.Design;
         if (_model.Baseline is { } baseline)
-            yield return $"A prediction is the risk of the event until '{design.Target.Time}' is "
+            yield return $"Each prediction is the risk of the event by '{design.Target.Time}' = "
                 + $"{NumberText.Of(baseline.Times.Max())}.";
         foreach (var column in design.Columns.Select(input => table.Find(input.Name)).OfType<Column>())
         {

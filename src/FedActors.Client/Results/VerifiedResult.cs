@@ -35,7 +35,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         var where = Path.Combine(path, SignatureFile.Name);
         if (!evidence.List(ResultVerdict.Unsigned).IsEmpty)
             throw new FaultException(new Fault(StudyFaults.SignatureWrong,
-                "The file holds an answer without a signature.", where, "Export the job again."));
+                "The file contains an answer without a signature.", where, "Export the job again."));
         var members = MembersFile.Open([.. evidence.Members], fingerprint, where);
         var fault = evidence.FindInvalidSignature(members.Roster, members.ListFormerKeys)
             ?? evidence.FindDispute() ?? evidence.FindLackOfSigners();
@@ -57,7 +57,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         if (missing.Count > 0)
             throw new FaultException(new Fault(ClientFaults.SignerMissing,
                 UntrustedText.Sanitize(
-                    $"These hospitals of the result have not signed it: {string.Join(", ", missing)}."),
+                    $"These hospitals contributed to the result but have not signed it: {string.Join(", ", missing)}."),
                 path,
                 "Ask them whether they were offline or computed a different result. To rely on the other hospitals "
                     + $"alone, add {AcceptMissingSigners}."));
@@ -91,9 +91,9 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         var issued = Members.Issued.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
         yield return "The result is verified. Hospitals that computed it: "
             + $"{Signed.Length} of {Study.Plan.Hospitals.Length}.";
-        yield return $"Federation  {Members.Federation}, members file version {Members.Version} of {issued}";
+        yield return $"Federation  {Members.Federation}, members file version {Members.Version}, issued {issued}";
         yield return $"Study       {Study.Plan.Name}, version {Study.Plan.Version}, proposed by {Study.Author}";
-        yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "The study names no vote.")}";
+        yield return $"Ethics      {(Study.Plan.Ethics.Length > 0 ? Study.Plan.Ethics : "not stated")}";
         yield return $"Purpose     {Study.Plan.Purpose}";
         yield return $"Job         {Files.Result.Job}, requested by {Evidence.Claim.Job.Author}";
         yield return $"Analysis    {Files.Result.Analysis}, revision {Files.Result.Revision}";
@@ -123,7 +123,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         yield return "The signers have checked each of the hub's sums. Nobody can check a hospital's own data.";
         yield return "A hospital may have replaced its data since. 'fedactors study show' lists the current snapshots.";
         if (!Missing.IsEmpty)
-            yield return "Not all hospitals of the study have signed. The signers alone could have produced this "
+            yield return "Not all of the study's hospitals have signed. The signers alone could have produced this "
                 + "result.";
         yield return "The members file dates from the export. Ask the office whether it has revoked a signer since.";
         foreach (var former in Members.Revoked.Where(revoked => Name(Signed).Contains(revoked.Name)))

@@ -24,7 +24,7 @@ internal static class PlannedRuns
         if (ExplainNewRun(job.Rename(run.Name), last, study) is not { } reason)
             return job.Rename(run.Name);
         var next = run with { Number = run.Number + 1 };
-        progress.Note($"Job {last.Terms.FullName} is outdated: {reason}. The job runs again, as {next.Name}.");
+        progress.Note($"Job {last.Terms.FullName} is outdated: {reason}. Running the job again as {next.Name}.");
         return job.Rename(next.Name);
     }
 

@@ -46,7 +46,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
             throw new FaultException(new Fault(ClientFaults.JobFileMissing,
-                "The file is missing, or holds no signed version of a study.", file,
+                "The file is missing, or does not contain a signed version of a study.", file,
                 "Specify the file named in error FA-8216. Each machine that has seen the version has a copy."));
         }
     }
@@ -70,7 +70,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (newest.Plan.Reason == reason && newest.Author == _person.Name)
             return Sign(unchanged.Plan);
         throw new FaultException(new Fault(StudyFaults.AmendmentImpossible,
-            $"The study is the same as its version {newest.Plan.Version}.", file, "Change it first."));
+            $"The study is unchanged from version {newest.Plan.Version}.", file, "Change it first."));
     }
 
     /// <summary>Signs the version that ends a study.</summary>
@@ -122,7 +122,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     public Task AwaitAsync(JobAccepted submitted, CancellationToken cancellationToken)
     {
         progress.Detail(submitted.New
-            ? $"Job {submitted.Job} is submitted."
+            ? $"Submitted job {submitted.Job}."
             : $"Job {submitted.Job} was submitted earlier, and a job runs only once. To run it again, give it another "
                 + "name.");
         return AwaitEndAsync(submitted.Job, cancellationToken);

@@ -20,7 +20,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         var study = await _researcher.FetchStudyAsync(name, cancellationToken);
         var planned = study.Plan.Jobs;
         if (planned.IsEmpty)
-            throw new FaultException(new Fault(JobFaults.UnknownJob, "The study plans no job.", name,
+            throw new FaultException(new Fault(JobFaults.UnknownJob, "The study has no planned jobs.", name,
                 "Run your jobs with 'fedactors job run', or plan them with 'fedactors study amend'."));
         var submissions = new List<Task<string>>();
         foreach (var job in planned)

@@ -85,7 +85,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     {
         var sanitized = UnverifiedReply.RemoveControlCharacters(study.DisplayDetails);
         var notice =
-            UnverifiedReply.FormatNotice("What this says about the jobs, proposal times and who is offline");
+            UnverifiedReply.FormatNotice("The information on jobs, proposal times and offline hospitals");
         return new VerifiedReply(sanitized, notice);
     }
 
@@ -140,7 +140,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
                 [.. signed.Differences.Select(
                     difference => UnverifiedReply.SentencePrefix + UntrustedText.Sanitize(difference))],
         };
-        return new VerifiedReply(dataset, UnverifiedReply.FormatNotice("Which hospitals have this dataset"));
+        return new VerifiedReply(dataset, UnverifiedReply.FormatNotice("The list of hospitals with this dataset"));
     }
 
     private VerifiedReply CreateLocalMembersReply(MemberListing hubListing)

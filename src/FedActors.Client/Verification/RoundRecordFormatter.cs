@@ -37,7 +37,7 @@ internal static class RoundRecordFormatter
     {
         if (FindEvaluation(record) is not { } metric || !double.IsFinite(metric.Value))
             return null;
-        var model = metric.Round == 0 ? "the start model" : $"the model of training round {metric.Round}";
+        var model = metric.Round == 0 ? "the initial model" : $"the model from training round {metric.Round}";
         return $"{UntrustedText.Sanitize(metric.Name)} {NumberText.Of(metric.Value, 4)} of {model}";
     }
 

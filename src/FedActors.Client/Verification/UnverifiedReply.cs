@@ -70,7 +70,7 @@ internal static class UnverifiedReply
         while (reader.Read())
         {
             if (reader.TokenType == JsonTokenType.Null && !isValueOfKey)
-                throw new JsonException("A list holds null.");
+                throw new JsonException("A list contains null.");
             isValueOfKey = reader.TokenType == JsonTokenType.PropertyName;
         }
     }

@@ -64,7 +64,7 @@ public sealed class VerifiedStudy
         CheckVersions(versions, name, members);
         if (!JsonElement.DeepEquals(RebuildDetails(reply, evidence).ToJson(), reply.ToJson()))
             throw UnverifiedReply.CreateVerificationFault(
-                "The hub's description of the study does not follow from what was signed.");
+                "The hub's description of the study does not match what was signed.");
 
         var signedEvidence = CheckAnswers(evidence, reply.Signed, members);
         if (!reply.Signed.HasValidSignature(members.Roster)
@@ -91,7 +91,7 @@ public sealed class VerifiedStudy
                 + getPath(matching);
         throw new FaultException(new Fault(ClientFaults.StudyGoesBack,
             $"This machine has seen the study up to version {knownVersions.Newest}. "
-                + "The hub lacks one of those versions.",
+                + "The hub is missing one of those versions.",
             $"study {Plan.Name}",
             "Ask the hub's operator whether the hub was restored from a backup. If it was not, tell the office. "
                 + fix));
@@ -168,7 +168,7 @@ public sealed class VerifiedStudy
     {
         if (!signedEvidence.Answers.Any(entry => entry.Answer.Number != JobFaults.SignerUnknown))
             throw UnverifiedReply.CreateVerificationFault(
-                $"Version {newest.Plan.Version} of the study has a former key of {newest.Author}, "
+                $"Version {newest.Plan.Version} of the study uses an old key belonging to {newest.Author}, "
                 + "and no hospital has confirmed that it knows this version. One of its hospitals must be connected.");
     }
 

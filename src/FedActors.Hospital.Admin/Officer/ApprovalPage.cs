@@ -92,7 +92,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (study.WasApproved && review.Plan.Explore.Jobs > 0)
         {
             var remaining = study.Approval is { StopsExploring: true }
-                ? "Exploring has stopped because you renewed the snapshot."
+                ? "Exploratory jobs have stopped because you renewed the snapshot."
                 : $"{study.CountJobsLeft()} remain.";
             yield return new(
                 "Exploratory jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
@@ -187,7 +187,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             facts.Add(new Fact("Patients", candidate.IsRenewal
                 ? $"The new columns need a new snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")}"
                     + ". They differ from the current snapshot, so earlier results become outdated and running jobs "
-                    + "end. Exploring continues, so a repeated job can reveal the difference."
+                    + "end. Exploratory jobs continue, so a repeated job can reveal the difference."
                 : "The snapshot gains the new columns. Its patients and their other values stay the same."));
         var rest = $"Everything else stays as you approved it. Purpose: {Quotation.QuoteProse(requested.Purpose)}";
         if (review.Amendment is not null)
@@ -203,10 +203,10 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             return $"The snapshot of {dataset} is MISSING.";
         if (review is { HasApproval: true, Study.Approval: { } approval })
             return $"A snapshot of {ResultText.Plural(approval.Patients, "patient")} from {dataset} "
-                + $"({review.Study.Snapshot}). Later changes do not reach the study.";
+                + $"({review.Study.Snapshot}). Later changes do not affect the study.";
         if (review.Candidate is not { } candidate)
             return $"Those in {dataset}.";
-        var optedOut = candidate.OptedOut == 0 ? "" : Invariant($", without {candidate.OptedOut:#,0} who opted out");
+        var optedOut = candidate.OptedOut == 0 ? "" : Invariant($", excluding {candidate.OptedOut:#,0} who opted out");
         return $"A snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")} from {dataset}{optedOut}. "
             + "It stays on this server and is deleted when the study ends.";
     }
@@ -229,7 +229,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         var stage = job.Decision switch
         {
-            null => "WAITS FOR YOUR DECISION.",
+            null => "AWAITING YOUR DECISION.",
             { IsApproved: true } => $"Approved by {job.Decision.Officer}.",
             _ => $"Refused by {job.Decision.Officer}.",
         };
@@ -263,7 +263,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             StudyEvent.AmendmentRefused e => $"{e.Officer} refused version {e.Version}. {e.Reason}",
             StudyEvent.ResultAccepted e => $"{e.Officer} released the result of job {e.Job}.",
             StudyEvent.Restored { BackupAt: null } e => $"The node {e.Describe()}.",
-            StudyEvent.Restored e => Invariant($"The node was restored from its backup of {e.BackupAt:u}."),
+            StudyEvent.Restored e => Invariant($"The node was restored from the backup taken at {e.BackupAt:u}."),
             StudyEvent.JobDecided e => $"{e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
             StudyEvent.StudyRefused e when study.Approvals.Any(approval => approval.At <= e.At) =>
                 $"{e.Officer} withdrew. {e.Reason}",
@@ -277,7 +277,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var target = $"{review.Plan.Name} --config {review.Node.File}";
         if (review.Verdict == Protocol.Studies.Verdict.Ended)
         {
-            yield return $"{review.Study.DescribeEnd()} Nothing more leaves for it.";
+            yield return $"{review.Study.DescribeEnd()} Nothing more will be released for it.";
             if (review.KeepsSnapshot)
                 yield return $"fedactors study close {target} --today DATE";
             yield break;

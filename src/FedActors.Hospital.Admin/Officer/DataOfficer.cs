@@ -164,7 +164,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
                 return null;
             Thread.Sleep(PollInterval);
         }
-        return $"{Risk} The node keeps trying to tell the hub.";
+        return $"{Risk} The node will keep trying to notify the hub.";
     }
 
     /// <summary>Appends the event that <paramref name="decide"/> returns, if any, to the study log.</summary>

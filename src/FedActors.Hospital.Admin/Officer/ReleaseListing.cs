@@ -132,7 +132,7 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry matches this study and job.");
         output.WriteLine(
-            Invariant($"The log is {State}. It has {_head.Entries:#,0} entries, the first from {FormatTime(begun)}."));
+            Invariant($"The log is {State}. It has {_head.Entries:#,0} entries, starting at {FormatTime(begun)}."));
         if (_knownLinkEntryNumber is { } number)
             output.WriteLine(Invariant($"The given link matches: the log is unchanged up to entry {number:#,0}."));
         output.WriteLine($"Link {_head.Link}");

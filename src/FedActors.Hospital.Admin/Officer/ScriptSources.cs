@@ -43,8 +43,8 @@ internal sealed class ScriptSources(
         }
         if (unshown.Count > 0)
             yield return new PageSection("Files of the script that this page cannot show",
-                ["They are binary or large, or have not arrived. Such a file can hold code too, for example a pickle. "
-                    + "Check how the source uses it."], unshown);
+                ["They are binary or large, or have not arrived. Such a file can also contain code, for example a "
+                    + "pickle. Check how the source uses it."], unshown);
     }
 
     private static string Name(AttachedFile file) => Quotation.Quote(ScriptFiles.PathOf(file));
@@ -96,8 +96,8 @@ internal sealed class ScriptSources(
             {
                 Source = [.. lines.Select((text, index) => new SourceLine(index + 1, ' ', text))],
             };
-        var legend = $"+ marks a new line, and - a line that only the approved file with SHA-256 {earlier.Sha256} has. "
-            + "The job's own page has the whole source.";
+        var legend = $"+ marks an added line, and - a line removed from the approved file with SHA-256 "
+            + $"{earlier.Sha256}. The job's own page shows the whole source.";
         return new PageSection($"Changes in {Name(file)}", [use, legend]) { Source = [.. Compare(before, lines)] };
     }
 }

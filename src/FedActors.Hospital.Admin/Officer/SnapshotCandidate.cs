@@ -95,8 +95,8 @@ public sealed record SnapshotCandidate(
     {
         if (OptOuts.Ids.Count > OptedOut)
             yield return Invariant(
-                $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the list of ")
-                + "opt-outs match no patient of this dataset. Check that each line is exactly one id, as in the "
+                $"{OptOuts.Ids.Count - OptedOut:#,0} of the {OptOuts.Ids.Count:#,0} ids in the ")
+                + "opt-out list match no patient in this dataset. Check that each line is exactly one id, as in the "
                 + "patient column.";
     }
 
@@ -163,7 +163,7 @@ public sealed record SnapshotCandidate(
             if (string.Join(
                 ", ", ListSmallDifferences(snapshot.Fingerprints!, fingerprints)) is { Length: > 0 } groups)
                 yield return $"Today's patients differ from {earlier} by only a small group ({groups}). Two results "
-                    + "without differential privacy can reveal the values of these patients.";
+                    + "without differential privacy can reveal these patients' data.";
         }
     }
 

@@ -118,7 +118,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         var study = officer.RequireApproved(name);
         var entry = study.Jobs.Find(candidate => candidate.Name == $"{name}.{job}")
             ?? throw new FaultException(new Fault(
-            JobFaults.UnknownJob, $"No job '{job}' of this study has arrived.", name,
+            JobFaults.UnknownJob, $"No job '{job}' has arrived for this study.", name,
             "'study show' lists its jobs."));
         if (isApproved)
         {

@@ -163,8 +163,8 @@ public sealed record StudyReview(
         if (!KeepsSnapshot)
             return null;
         if (Study.Newest.Plan.IsRetracted || Study.IsLeftOut)
-            return $"{Study.DescribeEnd()} The running node deletes its snapshot.";
-        var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing leaves for it.";
+            return $"{Study.DescribeEnd()} The running node will delete its snapshot.";
+        var ended = $"By this machine's clock, study {Plan.Name} has ended, so nothing will be released for it.";
         if (ClockMonitor.Read(Node.Data).IsWrong)
             return $"{ended} But this clock differs from the hub's. The snapshot stays until both agree.";
         return $"{ended} Its snapshot stays until the hub confirms the date, or for {ClockRecord.ProbationPeriod.Days} "
@@ -247,8 +247,8 @@ public sealed record StudyReview(
     public string? ExplainAccess()
     {
         if (HasApproval && CheckAccess(Study.Signed) is { } accessFault)
-            return $"{accessFault.Code}: Your policy blocks this approved study. {accessFault.What} The study runs "
-                + "again if you raise the policy. To end it and delete its snapshot, withdraw.";
+            return $"{accessFault.Code}: Your policy blocks this approved study. {accessFault.What} The study will "
+                + "resume if you raise the policy's limit. To end it and delete its snapshot, withdraw.";
         return AccessFault is { } accessProblem
             ? $"{accessProblem.Code}: Version {RequestedVersion.Plan.Version} cannot be approved. {accessProblem.What} "
                 + "The researchers will see this reason."
@@ -434,9 +434,10 @@ public sealed record StudyReview(
             yield return $"{key.Name} has received a new key since {since}. Its SHA-256 begins with "
                 + $"{key.Key.ToString()[..16]}.";
         if (!NewKeys.IsEmpty)
-            yield return "Nothing leaves for this study until you approve it with the new keys. A person's new key can "
-                + "then also read the study's earlier results. Ask each owner first, for example by telephone, whether "
-                + "the new key is theirs. 'fedactors members list' shows them the same digits.";
+            yield return "Nothing will be released for this study until you approve it with the new keys. "
+                + "A person's new key can then also read the study's earlier results. Ask each owner first, for "
+                + "example by telephone, whether the new key is theirs. 'fedactors members list' shows them the same "
+                + "digits.";
     }
 
     private IEnumerable<string> ListRestoreWarnings(StudyEvent.Restored restore)
@@ -473,7 +474,8 @@ public sealed record StudyReview(
             yield return "Earlier jobs of this study used an earlier snapshot. Each planned job may run once more. A "
                 + "similar job without differential privacy reveals the patients who differ between the snapshots.";
         if (HasStoppedExploring)
-            yield return "Exploring has stopped because the snapshot was renewed. Approve the study again to allow it.";
+            yield return "Exploratory jobs have stopped because the snapshot was renewed. "
+                + "Approve the study again to allow them.";
     }
 
     private IEnumerable<string> ListBudgetWarnings(PrivacyBudget budget, HospitalPolicy policy)

@@ -80,7 +80,7 @@ public sealed class HospitalPatients
         var change = (total - lastStart?.Patients) switch
         {
             null => "",
-            0 => ", as many as at the last start",
+            0 => ", the same number as at the last start",
             > 0 and var more => $", {more} more than at the last start",
             var fewer => $", {-fewer} fewer than at the last start",
         };
@@ -94,10 +94,10 @@ public sealed class HospitalPatients
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The node's folder cannot be written: {e.Message.TrimEnd('.')}.",
+                $"Could not write to the node's folder: {e.Message.TrimEnd('.')}.",
                 folder, "Set node.data to a folder that this user can write to."));
         }
-        return $"{total} patients are loaded{change}. {heldOut} of them are held out of training.";
+        return $"Loaded {total} patients{change}. {heldOut} of them are held out of training.";
     }
 
     // With another key, the hospital would train on the evaluation patients of earlier models. So the node only draws
@@ -116,7 +116,7 @@ public sealed class HospitalPatients
             if (lastStart?.Key is null || lastStart.Key == ComputeFingerprint(key))
                 return key;
             throw CreateKeyException(
-                "The holdout key differs from the key of the node's last start.",
+                "The holdout key differs from the one used at the node's last start.",
                 "Restore the earlier key from its backup. If that key is lost permanently, keep the new "
                     + $"one{recordingAdvice}.");
         }

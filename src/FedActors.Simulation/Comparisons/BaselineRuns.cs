@@ -126,7 +126,7 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
             await trainers[0].PrepareAsync(_job.Model, cancellationToken);
             var predictions = await trainers[0].PredictAsync(weights.ParameterBytes(), cancellationToken);
             var metrics = ComparedMetrics.Evaluate(predictions, threshold)
-                ?? CreateFailedMetrics("The script measured nothing for this model.");
+                ?? CreateFailedMetrics("The script reported no metrics for this model.");
             return new EvaluatedModel(metrics, predictions) { Parameters = [.. weights.Parameters] };
         }
         catch (FaultException e)

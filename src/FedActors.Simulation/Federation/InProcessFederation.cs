@@ -268,7 +268,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
             TAnswer answer => answer,
             SchedulerProtocol.CommandRefused refused => throw CreateRefusalFault(refused),
             _ => throw new FaultException(new Fault(FileFaults.BlobDamaged,
-                "The journal cannot store or retrieve a model or a result.", "state.db",
+                "The journal could not store or retrieve a model or a result.", "state.db",
                 "Check that the disk has free space. If the journal is damaged, start over with --fresh.")),
         };
     }

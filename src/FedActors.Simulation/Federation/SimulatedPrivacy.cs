@@ -75,7 +75,7 @@ internal sealed class SimulatedPrivacy : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The folder of the hospitals' privacy ledgers cannot be written: {e.Message.TrimEnd('.')}.",
+                $"Could not write to the folder for the hospitals' privacy ledgers: {e.Message.TrimEnd('.')}.",
                 folder ?? "", "Specify a different folder with --out."));
         }
     }
@@ -107,8 +107,8 @@ internal sealed class SimulatedPrivacy : IDisposable
         return fault with
         {
             Where = Folder,
-            Fix = "This folder keeps the spent privacy budget of the simulated patients. To start with a full budget, "
-                + "add --fresh. Real hospitals cannot do that.",
+            Fix = "This folder records the privacy budget spent on the simulated patients. To start with a full "
+                + "budget, add --fresh. Real hospitals cannot do that.",
         };
     }
 

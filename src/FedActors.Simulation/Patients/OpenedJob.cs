@@ -144,8 +144,8 @@ public sealed record OpenedJob(
             return this;
         var terms =
             Context.Terms with { Participation = Context.Participation with { Minimum = Math.Max(1, hospitals) } };
-        var note = $"Real nodes need {Thresholds.MinHospitals} hospitals for a secure sum, but the column hospital "
-            + $"names only {hospitals}. {Same}";
+        var note = $"Real nodes need {Thresholds.MinHospitals} hospitals for a secure sum, but the 'hospital' column "
+            + $"lists only {hospitals}. {Same}";
         return this with { Run = File.Check(Context with { Terms = terms }), Notes = Notes.Add(note) };
     }
 }

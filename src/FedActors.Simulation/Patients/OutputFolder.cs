@@ -48,7 +48,7 @@ public sealed class OutputFolder : IDisposable
             when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The folder for the results cannot be written: {e.Message.TrimEnd('.')}.",
+                $"Could not write to the results folder: {e.Message.TrimEnd('.')}.",
                 path, "Specify a different folder with --out."));
         }
     }
@@ -96,7 +96,7 @@ public sealed class OutputFolder : IDisposable
             return;
         if (WorkFolders.Concat(ResultFolder.ModelFiles).FirstOrDefault(Exists) is { } found)
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                $"The folder holds '{found}', which is not from a simulation.", path,
+                $"The folder contains '{found}', which is not from a simulation.", path,
                 "Specify a different folder with --out."));
 
         bool Exists(string name) => System.IO.Path.Exists(System.IO.Path.Combine(path, name));

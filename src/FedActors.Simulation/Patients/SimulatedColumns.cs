@@ -114,7 +114,7 @@ internal sealed class SimulatedColumns
             && !_referencedColumns.Contains(StudyPlan.HospitalColumn)
             && selectedColumns.Count(column => !column.NamesFiles) == RequestedColumns.Target.Columns.Length)
             throw new FaultException(new Fault(AnalysisFaults.MissingColumn,
-                string.Join(' ', notes.Skip(firstNewNote).Prepend("No column is left to be an input of the model.")),
+                string.Join(' ', notes.Skip(firstNewNote).Prepend("No columns are left to use as model inputs.")),
                 _where,
                 "Make the query return patient measurements as well as the target."));
         notes.AddRange(selectedColumns.AsParallel().AsOrdered()
@@ -189,7 +189,7 @@ internal sealed class SimulatedColumns
         var key = RequestedColumns.Target.Columns.Contains(name) ? "job.target" : "job.inputs";
         if (PatientRoles.IsRole(name))
             throw new FaultException(new Fault(AnalysisFaults.InputUnusable,
-                $"The column '{name}' has a special meaning, and no job can reach it.", key,
+                $"The column '{name}' has a special meaning, so jobs cannot access it.", key,
                 $"Make the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
@@ -253,7 +253,7 @@ internal sealed class SimulatedColumns
                 && HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is { } identifiesPatients)
                 return identifiesPatients;
             if (column.DistinctValues.Length > MaxLevels)
-                return $"has more than {MaxLevels} different words";
+                return $"has more than {MaxLevels} distinct text values";
             if (hasSingleRows)
                 return null;
             return ColumnChecks.FindPatientIdWarning(column, firstRows)

@@ -19,7 +19,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 {
     // Why the hospitals' numbers of patients who are left out can exceed the total.
     private const string SharedPatientsNote =
-        "The hospitals' numbers also count patients who have records at several hospitals.";
+        "The hospitals' counts include patients who have records at several hospitals.";
 
     private const int MaxNearCopyNotes = 5;
     private const int MaxHospitalsNamed = 5;
@@ -118,7 +118,7 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
         cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
         notes.Add(Invariant($"{largest.Hospital} trains on {patients:#,0} patients, so this run uses a larger limit. ")
-            + $"A federation needs it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
+            + $"In a real federation, set it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
         var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
         var adjustedJob = opened.Context with { Settings = settings with { SecureAggregation = secure } };
         return opened with { Run = opened.File.Check(adjustedJob) };

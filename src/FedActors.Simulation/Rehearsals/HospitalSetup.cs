@@ -114,8 +114,8 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
             var top = Path.GetRelativePath(PathOf(""), PathOf(name)).Split(Path.DirectorySeparatorChar)[0];
             if (taken.Contains(top))
                 throw new FaultException(new Fault(SimulationFaults.NotForRehearsal,
-                    $"The job has a file or folder '{top}', but a node needs this name itself.", job.Opened.File.Path,
-                    "Rename the file or folder."));
+                    $"The job has a file or folder '{top}', but that name is reserved by the node.",
+                    job.Opened.File.Path, "Rename the file or folder."));
         }
         patients.Files.LinkInto(PathOf(""));
     }

@@ -65,7 +65,7 @@ internal sealed class LocalPostgres : IAsyncDisposable
         }
         catch (Win32Exception e)
         {
-            throw CreateUnavailableFault($"PostgreSQL cannot be started: {e.Message}.");
+            throw CreateUnavailableFault($"Could not start PostgreSQL: {e.Message}.");
         }
         _shell.StandardInput.WriteLine(password);
     }

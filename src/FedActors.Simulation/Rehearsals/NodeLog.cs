@@ -48,7 +48,7 @@ internal static partial class NodeLog
     {
         var how = exitCode switch
         {
-            0 or Signalled + 15 => "was stopped from outside.",
+            0 or Signalled + 15 => "was stopped externally.",
             Signalled + 9 => "was killed (SIGKILL). The system does this if memory runs out.",
             _ => $"ended with exit code {exitCode}. {LastProblems(lines)}",
         };

@@ -263,7 +263,7 @@ public sealed class Rehearsal : IAsyncDisposable
         if (IsCluster)
         {
             _cluster = new LocalCluster(_federation);
-            Log($"PostgreSQL runs in {await _cluster.Database.WaitUntilReadyAsync(cancellationToken)}.");
+            Log($"PostgreSQL is running in {await _cluster.Database.WaitUntilReadyAsync(cancellationToken)}.");
             _restartsNodes = true;
         }
         Log($"Starting a hub and {Sites.Count()} hospitals. "
@@ -375,7 +375,7 @@ public sealed class Rehearsal : IAsyncDisposable
     {
         // Ctrl+C ends the nodes too.
         cancellationToken.ThrowIfCancellationRequested();
-        Log(Invariant($"{launch.Name} is down. The demo restarts it in {downtime.TotalSeconds} seconds."));
+        Log(Invariant($"{launch.Name} is down. The demo will restart it in {downtime.TotalSeconds} seconds."));
         await Task.Delay(downtime, _progress.Clock, cancellationToken);
         lock (_starting)
         {
@@ -506,7 +506,7 @@ public sealed class Rehearsal : IAsyncDisposable
         if (NodeLog.ReadEvent(line) != LogEvents.Leading)
             return;
         Leader = node;
-        Log($"Node {node.Name} leads the hub. Its process is {node.Id}.");
+        Log($"Node {node.Name} is the hub's leader. Its process ID is {node.Id}.");
     }
 
     private void Log(string text) => _progress.WriteLine(text);

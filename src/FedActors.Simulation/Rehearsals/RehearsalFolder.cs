@@ -34,7 +34,7 @@ public static class RehearsalFolder
             foreign = [.. foreign, .. Entries];
         if (foreign.FirstOrDefault(name => Path.Exists(Path.Combine(path, name))) is { } found)
             throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                $"The folder holds '{found}', which is not from a rehearsal.", path,
+                $"The folder contains '{found}', which is not from a rehearsal.", path,
                 "Specify a different folder with --out."));
         var folder = OutputFolder.Open(path, fresh: false);
         File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");

@@ -98,8 +98,8 @@ public sealed class RehearsedJob
         var renamed = sites.Where(site => $"{site.Key}" != site.Value)
             .Select(site => $"'{site.Key}' is {site.Value}").ToList();
         if (renamed.Count > 0)
-            _notes.Add($"Nodes need plain names: {TruncatedList.Of(renamed)}. A hospital's random choices follow "
-                + "from its name, so the model can differ from the simulation's.");
+            _notes.Add($"Nodes need plain names: {TruncatedList.Of(renamed)}. A hospital's random choices depend "
+                + "on its name, so the model can differ from the simulation's.");
         if (cohort.UnassignedRecords.Count > 0)
             _notes.Add(
                 Invariant(

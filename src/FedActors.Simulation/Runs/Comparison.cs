@@ -220,7 +220,7 @@ internal sealed class Comparison : IDisposable
     {
         if (testPredictions.All.Truth.Rows > 0 && double.IsNaN(summary.Federated.Main ?? double.NaN))
             yield return $"The {RunMetrics.GetPrimaryMetricName(Model)} cannot be computed, "
-                + "because no two test patients have outcomes that differ. Hold out more patients, or use --folds.";
+                + "because no two test patients have different outcomes. Hold out more patients, or use --folds.";
         var omitted = summary.Federated.ListClassesWithoutDice();
         if (result.Metrics is null && omitted.Count > 0)
             yield return MaskText.DescribeOmissions(summary.Federated, "The simulation's Dice");
@@ -233,7 +233,7 @@ internal sealed class Comparison : IDisposable
                 + "nodes, so its figures here are optimistic. For a fair evaluation, set evaluation.always-hold-out = "
                 + "on.";
         if (result.KeptRound is { } keptRound)
-            yield return Invariant($"The job keeps the model of round {keptRound:#,0} of {summary.Rounds:#,0}.");
+            yield return Invariant($"The job kept the model from round {keptRound:#,0} of {summary.Rounds:#,0}.");
         if (!testPredictions.All.UndeclaredMetrics.IsEmpty)
             yield return "The job does not declare these metrics of the script, so they stay at the hospitals: "
                 + $"{UntrustedText.Sanitize(string.Join(", ", testPredictions.All.UndeclaredMetrics))}. "

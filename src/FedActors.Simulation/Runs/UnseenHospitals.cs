@@ -44,7 +44,7 @@ public sealed class UnseenHospitals
     /// <exception cref="FaultException">No hospital of this job can be unseen.</exception>
     internal UnseenHospitals(SimulatedJob job, SimulationOptions options, IRunObserver observer, TrainFold train)
     {
-        _fullTraining = job.Training ?? throw CreateFault("The job trains no model.",
+        _fullTraining = job.Training ?? throw CreateFault("The job does not train a model.",
             "Remove the option. For a regression, use the key leave-one-hospital-out.");
         _options = options;
         _observer = observer;
@@ -59,7 +59,7 @@ public sealed class UnseenHospitals
             throw CreateFault("The hospital is an input of the model, so the model cannot predict for another one.",
                 "Remove either that input or the option.");
         if (_fullTraining.Data.Hospitals.Length < 2)
-            throw CreateFault("Only one hospital trains.", "Check the column hospital, and job.where.");
+            throw CreateFault("Only one hospital takes part in training.", "Check the column hospital, and job.where.");
     }
 
     private Cohort Cohort => _fullTraining.Cohort;
@@ -194,7 +194,7 @@ public sealed class UnseenHospitals
         var usable = (patients with { Table = table }).KeepUsable(design);
         if (usable.Rows.Length == 0)
             throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
-                "No patient of that hospital has all values that the model needs.", Option, "Check its inputs."));
+                "No patient at that hospital has all the values that the model needs.", Option, "Check its inputs."));
         var test = design.Tabulate(usable, _fullTraining.Opened.Source.Where);
         return fold with { Data = new FederatedData(fold.Data.Hospitals, test) { TestRecords = [usable] } };
     }

@@ -88,7 +88,7 @@ public sealed record Sweep(int Folds, int Repeats, ImmutableArray<SweptKey> Keys
         var job = file.Read();
         if (!file.Trains)
             throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
-                $"The analysis {UntrustedText.Sanitize(job.Settings.Analysis)} trains no model.",
+                $"The analysis {UntrustedText.Sanitize(job.Settings.Analysis)} does not train a model.",
                 $"{file.Path}: job.analysis",
                 $"Run 'fedactors simulate {file.Path}' without --folds, --repeat and --sweep, or remove the key."));
         return job.Terms;

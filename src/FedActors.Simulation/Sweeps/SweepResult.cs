@@ -43,7 +43,7 @@ public sealed record SweepResult(Sweep Sweep, ImmutableArray<SweepRow> Rows)
             + (Sweep.Folds > 1 ? "" : " Without --folds, it shows only how much the seed matters.");
         if (Rows.SelectMany(row => row.Runs).Any(run => run.Unseen is not null))
             yield return $"'{SweepRow.Unseen}' is the federated model at a hospital that took no part: the mean over "
-                + "the hospitals. The report of each run has every hospital.";
+                + "the hospitals. Each run's report lists the hospitals individually.";
         // The first runs of all settings have the same seed and part, so they should test the same patients.
         var heldOutCounts = Rows.Where(row => row.Failure is null).Select(row => row.Runs[0].Patients.HeldOut);
         var sweepsData = Sweep.Keys.Any(key => key.Path.StartsWith("job.data", StringComparison.Ordinal));

@@ -70,7 +70,7 @@ public sealed class ConsoleServer : IAsyncDisposable
         {
             await server._app.DisposeAsync();
             throw new FaultException(new Fault(ConsoleFaults.ConsoleUnavailable,
-                $"The console cannot listen: {cause.Message.TrimEnd('.')}.", "", "Choose another port."));
+                $"The console could not open its port: {cause.Message.TrimEnd('.')}.", "", "Choose another port."));
         }
     }
 

@@ -71,7 +71,7 @@ public sealed class PaperRulesTests
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [90, 30]", "ascending order")]
     [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sbp\"", "a category is needed")]
     [TestCase("analysis = validate, target = sick, prediction = age", "not between 0 and 1")]
-    [TestCase("analysis = validate, model.from = nowhere", "holds no result")]
+    [TestCase("analysis = validate, model.from = nowhere", "does not contain a readable result")]
     [TestCase("analysis = regresion", "Did you mean 'regression'?")]
     public void A_job_that_would_mislead_is_refused_with_its_cause(string keys, string cause) =>
         Assert.That(() => Paper.RunAsync(keys), Throws.InstanceOf<FaultException>().With.Message.Contains(cause));

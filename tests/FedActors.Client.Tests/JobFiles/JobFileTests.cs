@@ -47,7 +47,7 @@ public sealed class JobFileTests
     [TestCase("target { column = \"\" }")]
     public void A_target_without_a_name_is_refused(string target) => Assert.That(
         FindFaults($"name = small, {target}").Select(fault => fault.What),
-        Has.Some.EqualTo("The name of the column is empty."));
+        Has.Some.EqualTo("The column name is empty."));
 
     [TestCase(ModelKind.LogisticRegression, 30, 0.5)]
     [TestCase(ModelKind.LogisticRegression, 512, 0.03125)]

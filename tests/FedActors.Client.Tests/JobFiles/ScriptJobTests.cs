@@ -187,7 +187,7 @@ public sealed class ScriptJobTests : IDisposable
     [TestCase("link/passwd", "is a link")]
     [TestCase("outer", "is a link")]
     [TestCase("\"n\u0435t.py\"", "not a valid file name")]
-    [TestCase("net.so", "No officer could read")]
+    [TestCase("net.so", "would not be able to read")]
     [TestCase("lost.py", "cannot be read")]
     [Platform(Exclude = "Win")]
     public void No_file_travels_that_lies_outside_the_folder_or_that_could_deceive_an_officer(

@@ -37,7 +37,7 @@ public sealed class RoundRecordFormatterTests
         var round = RoundRecordFormatter.WithReportedMetrics(ofHub, letters);
 
         Assert.That(RoundText.WriteLine(round), Does.Contain("training failed at 1 of 2 hospitals")
-            .And.Not.Contain("4.25").And.Contain("AUROC 0.8125 of the model of training round 1"));
+            .And.Not.Contain("4.25").And.Contain("AUROC 0.8125 of the model from training round 1"));
         Assert.That(round.ByHospitals!.Value.GetProperty("auroc").GetDouble(), Is.EqualTo(0.8125));
         Assert.That($"{RoundText.FormatPage(round)} {round.ToJson()}", Does.Not.Contain("1813"), "an exact count");
     }

@@ -34,7 +34,7 @@ public sealed class DemoTests
             demo.Wait();
             Directory.Delete(folder, recursive: true);
         }
-        Assert.That(demo.Heard, Does.Contain("All nodes are stopped."));
+        Assert.That(demo.Heard, Does.Contain("All nodes have stopped."));
     }
 
     private static async Task ApproveAsync(Chromium browser, IPage researcher, IPage officer)
@@ -74,7 +74,7 @@ public sealed class DemoTests
         madrid.Kill();
 
         await researcher.Locator(".federation .offline", new() { HasText = "madrid" }).WaitForAsync();
-        await demo.HearAsync("The job continues without madrid.");
+        await demo.HearAsync("The job is continuing without madrid.");
         await demo.HearAsync("madrid is back. To kill it again: kill -9 ");
         await researcher.SeeAsync("5 of 5 hospitals connected");
     }

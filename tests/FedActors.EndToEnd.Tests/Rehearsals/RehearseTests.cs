@@ -49,7 +49,7 @@ public sealed class RehearseTests
         Assert.That(exitCode, Is.Zero, progress);
         AssertSameResult(job, progress);
         Assert.That(File.ReadAllText(job.PathOf("out", "nodes", "berlin", "log")), Does.Contain("Welcome from"));
-        Assert.That(progress.Split("PostgreSQL runs in ")[1].Split('.')[0], Does.Not.Exist);
+        Assert.That(progress.Split("PostgreSQL is running in ")[1].Split('.')[0], Does.Not.Exist);
     }
 
     [Test]

@@ -17,7 +17,7 @@ public sealed class SiteChangeTests : SharedNodes
     {
         await Federation.KillAsync("berlin");
         Federation.Start("berlin");
-        await Federation.WhoSaysAsync("patients are loaded", "berlin");
+        await Federation.WhoSaysAsync("of them are held out of training", "berlin");
 
         Assert.That(await Federation.EndAsync("berlin", "TERM"), Is.Zero);
     }

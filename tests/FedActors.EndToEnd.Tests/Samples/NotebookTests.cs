@@ -91,7 +91,7 @@ public sealed class NotebookTests
             using var waiting = Start(call);
             await waiting.HearAsync(" (pending: ");
             await SignalAsync(waiting, "INT");
-            Assert.That(waiting.Wait().Error, Does.Contain("continues at the hub"));
+            Assert.That(waiting.Wait().Error, Does.Contain("will continue at the hub"));
         }
 
         var name = await RunWithOfficersAsync(calls[0]);

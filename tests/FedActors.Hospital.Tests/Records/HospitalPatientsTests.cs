@@ -52,12 +52,12 @@ public sealed class HospitalPatientsTests
     public void Each_start_tells_how_many_patients_are_loaded_and_how_many_more_or_fewer_than_last_time()
     {
         var plan = NodeOf(All);
-        Assert.That(Start(plan), Is.EqualTo("100 patients are loaded. 0 of them are held out of training."));
-        Assert.That(Start(plan), Does.StartWith("100 patients are loaded, as many as at the last start."));
+        Assert.That(Start(plan), Is.EqualTo("Loaded 100 patients. 0 of them are held out of training."));
+        Assert.That(Start(plan), Does.StartWith("Loaded 100 patients, the same number as at the last start."));
         WritePatients(50);
-        Assert.That(Start(plan), Does.StartWith("50 patients are loaded, 50 fewer than at the last start."));
+        Assert.That(Start(plan), Does.StartWith("Loaded 50 patients, 50 fewer than at the last start."));
         WritePatients(53);
-        Assert.That(Start(plan), Does.StartWith("53 patients are loaded, 3 more than at the last start."));
+        Assert.That(Start(plan), Does.StartWith("Loaded 53 patients, 3 more than at the last start."));
     }
 
     [Test]
@@ -74,7 +74,7 @@ public sealed class HospitalPatientsTests
         Assert.That(() => Trained(plan), Refused("is missing", $"fedactors privacy holdout-key --file {key}"));
         HoldoutKeyFile.Write(key, HoldoutKeyFile.GenerateKey());
         Assert.That(
-            () => Trained(plan), Refused("differs from the key of the node's last start", "privacy new-population"));
+            () => Trained(plan), Refused("the one used at the node's last start", "privacy new-population"));
         File.WriteAllText(key, "no key");
         Assert.That(() => Trained(plan), Refused("does not hold a holdout key", "backup"));
         File.WriteAllText(key, kept);

@@ -23,7 +23,7 @@ internal sealed class FindingCommands(Terminal terminal, Option<bool> json)
     private CommandWithExample CreateList()
     {
         var command = new CommandWithExample("list",
-            "Lists the findings in each study's snapshot, once for each column. The node may be running.",
+            "Lists the findings in each study's snapshot, grouped by column. The node may be running.",
             "fedactors findings list --config node.conf") { _config };
         command.SetAction(parsed =>
         {

@@ -54,9 +54,9 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
             var log = new DataOfficer(node, OfficerCommands.RequireText(parsed, officer), terminal.Clock)
                 .Acknowledge(parsed.GetValue(number), OfficerCommands.RequireText(parsed, reason));
             var open = string.Join(", ", log.Stopping.Select(incident => incident.Number));
-            var outlook = open.Length == 0 ? "Jobs with differential privacy continue."
+            var outlook = open.Length == 0 ? "Jobs with differential privacy can run."
                 : $"Jobs with differential privacy are still blocked by: {open}.";
-            Print(parsed, log, $"Incident {parsed.GetValue(number)} is acknowledged. {outlook}");
+            Print(parsed, log, $"Acknowledged incident {parsed.GetValue(number)}. {outlook}");
         });
         return command;
     }
@@ -90,7 +90,7 @@ internal sealed class IncidentCommands(Terminal terminal, Option<bool> json)
         ];
         var state = log switch
         {
-            { Open.IsEmpty: true } => "No incident is open.",
+            { Open.IsEmpty: true } => "There are no open incidents.",
             { Stopping.IsEmpty: true } => "A partner may have manipulated a fit. No job has stopped.",
             _ => "All jobs with differential privacy at this hospital have stopped. Jobs without differential privacy "
                 + "continue.",

@@ -58,7 +58,7 @@ internal static class LedgerCommands
         {
             var path = parsed.GetValue(file)!;
             LedgerMaintenance.CreateHoldoutKey(path);
-            terminal.OutputText.WriteLine($"The holdout key is in {path}. Back up this file together with the ledger.");
+            terminal.OutputText.WriteLine($"Wrote the holdout key to {path}. Back it up together with the ledger.");
         });
         return command;
     }
@@ -212,10 +212,10 @@ internal static class LedgerCommands
         PrintLine("left", $"{GetRemainingBudget(ledger, cap)}");
         if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
             PrintLine("above the cap",
-                "No new job with differential privacy runs until the data officer raises epsilon-lifetime or "
+                "No new job with differential privacy can run until the data officer raises epsilon-lifetime or "
                 + "delta-lifetime above the spent amount.");
-        PrintLine("rounds left", ledger.Grants.Any()
-            ? ledger.Grants.Sum(grant => grant.RemainingReleases).ToString(CultureInfo.InvariantCulture)
+        PrintLine("budget units", ledger.Grants.Any()
+            ? Invariant($"{ledger.Grants.Sum(grant => grant.RemainingReleases)} unused in the jobs below")
             : "no job has used this ledger yet");
         PrintLine("head", $"{ledger.Head}");
         foreach (var grant in ledger.Grants)
@@ -228,7 +228,7 @@ internal static class LedgerCommands
                 _ => $"{grant.Terms.Cost}",
             };
             var closed = grant.IsClosed ? ", closed" : "";
-            PrintLine("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} parts charged{closed}, "
+            PrintLine("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} units charged{closed}, "
                 + Invariant($"granted {grant.At:yyyy-MM-dd}"));
         }
         foreach (var loss in ledger.Reconciliations)

@@ -75,8 +75,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
             CreateDataOfficer(parsed).Decisions.Release(study, name);
             terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = name, Released = true },
-                $"This hospital signs the result of job {name}. It is released once all reviewing hospitals have "
-                    + "signed.");
+                $"This hospital will sign the result of job {name}. It will be released once all reviewing "
+                    + "hospitals have signed.");
         });
         return command;
     }
@@ -109,7 +109,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             var study = parsed.GetValue(_study)!;
             CreateDataOfficer(parsed).Retention.Close(study, SnapshotRetention.ReadDate(parsed.GetValue(today)!));
             terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(Verdict.Ended) },
-                $"Study {study} has ended and has no snapshot here.");
+                $"Study {study} has ended, and no snapshot of it remains here.");
         });
         return command;
     }
@@ -127,7 +127,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             "Why these patients are a different population from that of the previous ledger.");
         var command = new CommandWithExample("new-population",
             "Records that the node's new ledger and holdout key belong to different patients. Until then, no job with "
-                + "differential privacy runs. For the same patients, restore the previous ledger instead, because a "
+                + "differential privacy can run. For the same patients, restore the previous ledger instead, because a "
                 + "new one would reset their budget.",
             "fedactors privacy new-population --config node.conf --reason 'The stroke unit has closed.'")
         {
@@ -165,9 +165,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 Invariant($"{document.Ends:yyyy-MM-dd}"),
                 string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
         terminal.WriteResult(isJson, new { Studies = documents }, studies.IsEmpty
-            ? "No study has arrived. Studies arrive only while the node is running and connected to the hub."
+            ? "No studies have arrived. Studies arrive only while the node is running and connected to the hub."
             : TerminalTable.Of(
-                ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "WAITS FOR YOU"], rows));
+                ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "TO REVIEW"], rows));
         terminal.Warn([.. studies.Select(review => review.FindMissingAnalysis()).OfType<Fault>()]);
         terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
         if (Open(config, officer: "").FindOldCopy() is { } oldCopy)
@@ -228,7 +228,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         ResultTablePrinter.Print(terminal.Output, result);
         foreach (var warning in result.Warnings)
             terminal.OutputText.WriteLine(PageSection.Clean($"{warning}"));
-        terminal.OutputText.WriteLine($"The researchers receive all of {file}, which the console shows as a report.");
+        terminal.OutputText.WriteLine(
+            $"The researchers receive everything in {file}, which the console shows as a report.");
     }
 
     private CommandWithExample CreateRefusalCommand(string verb, string description)
@@ -255,7 +256,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 AwaitWitness(parsed);
                 terminal.WriteResult(parsed.GetValue(json),
                     new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
-                    $"The amendment is refused, and the earlier version stays approved. To leave study {study}, "
+                    $"Refused the amendment. The earlier version remains approved. To leave study {study}, "
                         + "withdraw.");
                 return;
             }
@@ -263,8 +264,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             AwaitWitness(parsed);
             terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
                 verdict == Verdict.Withdrawn
-                    ? $"This hospital has left study {study}. Nothing more leaves for it, and its snapshot is deleted."
-                    : $"Study {study} is refused.");
+                    ? $"This hospital has left study {study}. Its snapshot has been deleted, and nothing more "
+                        + "will be released for it."
+                    : $"Refused study {study}.");
         });
         return command;
     }
@@ -279,7 +281,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             AwaitWitness(parsed);
         var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
         terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
-            $"Job {job} of study {study} is {verdict}.");
+            $"Job {job} in study {study} has been {verdict}.");
     }
 
     private void AwaitWitness(ParseResult parsed)
@@ -298,9 +300,9 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var text = Invariant(
             $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. ")
             + $"Its access level is {EnumText.Of(review.Level)}. "
-            + Invariant($"Its {review.Study.Snapshot} has {approval.Patients:#,0} patients.");
+            + Invariant($"It uses {review.Study.Snapshot}, with {approval.Patients:#,0} patients.");
         if (review.Candidate is { } candidate)
-            text += Invariant($" Opted out: {candidate.OptedOut:#,0}.");
+            text += Invariant($" Patients who opted out: {candidate.OptedOut:#,0}.");
         var document = new
         {
             Study = name,

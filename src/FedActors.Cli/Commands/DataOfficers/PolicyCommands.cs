@@ -82,7 +82,7 @@ internal static class PolicyCommands
             Warnings = warnings,
         };
         var verdict = refusal is null
-            ? $"The data officer of '{rules.Scope}' could approve study '{plan.Name}'."
+            ? $"The data officer for '{rules.Scope}' could approve study '{plan.Name}'."
             : $"Nobody at '{rules.Scope}' can approve study '{plan.Name}'. {refusal}";
         terminal.WriteResult(isJson, document, $"{access}\n{verdict}");
         terminal.Warn(warnings);

@@ -153,7 +153,7 @@ internal static class PrivacyCommands
         }
         var accountant = value(AccountantKey) is { Length: > 0 } name ? name : "rdp";
         if (!Accountants.ContainsKey(accountant))
-            faults.Add(new Fault(InputFaults.UnknownName, $"'{accountant}' is not an accountant of this command.",
+            faults.Add(new Fault(InputFaults.UnknownName, $"'{accountant}' is not supported by this command.",
                 getLocation(AccountantKey), $"Choose {string.Join(" or ", Accountants.Keys)}."));
         return new EpsilonInput(values, accountant);
     }
@@ -174,7 +174,7 @@ internal static class PrivacyCommands
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
                 throw new FaultException(new Fault(InputFaults.DataFileMissing,
-                    $"The file cannot be read: {failure.Message}", file, "Specify the path of a CSV file."));
+                    $"Could not read the file: {failure.Message}", file, "Specify the path of a CSV file."));
             }
         }
 

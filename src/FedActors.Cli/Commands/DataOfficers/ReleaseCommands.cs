@@ -77,9 +77,9 @@ internal static class ReleaseCommands
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"The file cannot be written: {e.Message.TrimEnd('.')}.", path,
+                $"Could not write the file: {e.Message.TrimEnd('.')}.", path,
                 "Specify a different file with --csv."));
         }
-        terminal.WriteNotes([$"The entries are in {path}."]);
+        terminal.WriteNotes([$"Wrote the entries to {path}."]);
     }
 }

@@ -119,7 +119,7 @@ internal static class JoinCommand
         if (Uri.TryCreate(text, UriKind.Absolute, out var address) && address is { Scheme: "http", UserInfo: "" })
             return address;
         throw new FaultException(new Fault(InfrastructureFaults.AddressMalformed, "This is not a valid proxy address.",
-            "--proxy", "Write an address such as http://proxy.example.org:3128. A login belongs in the node file."));
+            "--proxy", "Write an address such as http://proxy.example.org:3128. Credentials go in the node file."));
     }
 
     private static string DescribeProgress(EnrolmentStage stage, InvitationFile invitation, IdentityFolder folder)

@@ -140,7 +140,7 @@ internal static class OfficeCommands
             var path = membersFile.Write(parsed, authority);
             var document = new { Revoked = revoked, File = path, authority.Members.Version };
             terminal.WriteResult(parsed.GetValue(json), document,
-                $"'{revoked}' is revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
+                $"'{revoked}' will be revoked as soon as the hub has the new file.\n{DescribeFile(path, authority)}");
         });
         return command;
     }
@@ -149,7 +149,7 @@ internal static class OfficeCommands
     {
         var files = new Argument<string[]>("FILE")
         {
-            Description = "The hub's identity/members.json, and that of each member which refuses the office's files.",
+            Description = "The hub's identity/members.json, and that of any member that rejects the office's files.",
             Arity = ArgumentArity.OneOrMore,
         };
         var command = new CommandWithExample("catch-up",
@@ -182,7 +182,7 @@ internal static class OfficeCommands
     {
         yield return report.HadMissed
             ? "The office has caught up. Repeat any revocations that it made after the newest of these files."
-            : "The office already knew these files. If a member refuses the new file, catch up with that member's "
+            : "The office already knew these files. If a member rejects the new file, catch up with that member's "
                 + "file.";
         if (!report.Joined.IsEmpty)
             yield return $"Members that this copy did not know about: {string.Join(", ", report.Joined)}.";
@@ -213,7 +213,7 @@ internal static class OfficeCommands
         };
         var lines = admitted.Select(item => $"Admitted {item.Name} as {item.Role}. Code: {item.Code}").ToList();
         if (admitted.Count > 0)
-            lines.Add("Compare each code with its member by telephone. If one differs, revoke that member.");
+            lines.Add("Confirm each code with the member by telephone. If one differs, revoke that member.");
         lines.Add(DescribeFile(path, authority));
         terminal.WriteResult(isJson, document, string.Join('\n', lines));
     }

@@ -46,7 +46,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private CommandWithExample CreateServe()
     {
         var command = new CommandWithExample("serve",
-            "Runs the commands that a package pipes to it, until the package ends.", "fedactors notebook serve");
+            "Runs the commands that a package pipes to it, until the package exits.", "fedactors notebook serve");
         command.SetAction(async (_, cancellationToken) =>
         {
             var pipes = new NotebookPipes(Console.OpenStandardInput(), Console.OpenStandardOutput());

@@ -33,7 +33,7 @@ internal static class BackupCommands
             var bytes = new FileInfo(file).Length;
             terminal.WriteResult(
                 parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },
-                Invariant($"The backup of {backup.Owner.Name} is in {file} ({bytes:#,0} bytes). Keep it on another ")
+                Invariant($"Backed up {backup.Owner.Name} to {file} ({bytes:#,0} bytes). Keep it on another ")
                     + "machine, and the passphrase in a third place. It cannot be restored without the passphrase.");
         });
         return command;
@@ -53,7 +53,7 @@ internal static class BackupCommands
             "fedactors restore berlin.backup --config node.conf") { file, config, replace, keep };
         command.SetAction(parsed =>
         {
-            var passphrase = Passphrase.Read(terminal) ?? throw RefusePassphrase("There is no passphrase.");
+            var passphrase = Passphrase.Read(terminal) ?? throw RefusePassphrase("No passphrase was provided.");
             var restore = new NodeRestore(parsed.GetValue(config)!, Environment.UserName, terminal.Clock)
             {
                 MayReplaceState = parsed.GetValue(replace),
@@ -74,7 +74,7 @@ internal static class BackupCommands
         terminal.WriteNotes(report.Notes);
         var document = new { backup.Owner.Name, backup.TakenAt, report.LedgerRecord, report.Notes, NextSteps = steps };
         terminal.WriteResult(isJson, document,
-            Invariant($"{backup.Owner.Name} is restored from its backup of {backup.TakenAt:u}. ")
+            Invariant($"Restored {backup.Owner.Name} from the backup taken at {backup.TakenAt:u}. ")
             + $"Next:\n{string.Join('\n', steps.Select((step, index) => $"{index + 1}. {step}"))}");
     }
 

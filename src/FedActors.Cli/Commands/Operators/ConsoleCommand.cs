@@ -37,7 +37,7 @@ internal static class ConsoleCommand
                 var link = OfficerLoginLink.Issue(ReadHospital(file), parsed.GetValue(officer)!, terminal.Clock);
                 terminal.WriteResult(parsed.GetValue(json), new { Link = link }, $"{link}");
                 terminal.WriteNotes(
-                    [Invariant($"The link works once, within {LoginLinks.Lifetime.TotalMinutes} minutes.")]);
+                    [Invariant($"The link works once and expires in {LoginLinks.Lifetime.TotalMinutes} minutes.")]);
                 return;
             }
             var user = new ConsoleUser(await hub.ConnectAsync(parsed, terminal, cancellationToken));

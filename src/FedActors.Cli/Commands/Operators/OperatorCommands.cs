@@ -64,7 +64,7 @@ internal static class OperatorCommands
         }
         catch (OperationCanceledException) when (command.IsStream)
         {
-            terminal.ProgressText.WriteLine("Stopped watching. The job continues at the hub.");
+            terminal.ProgressText.WriteLine("Stopped watching. The job will continue at the hub.");
         }
         return (int)exitCode;
     }
@@ -129,7 +129,7 @@ internal static class OperatorCommands
         terminal.Warn(result.Warnings);
         var document = new JsonObject { ["job"] = job, ["modelSha256"] = result.ModelSha256, ["folder"] = folder };
         document["outdated"] = result.Warnings.Any(warning => warning.Code == StudyFaults.ResultOutdated.Code());
-        terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"The result of {job} is in {folder}.");
+        terminal.OutputText.WriteLine(isJson ? document.ToJsonString() : $"Wrote the result of {job} to {folder}.");
         return (int)ExitCode.Done;
     }
 }

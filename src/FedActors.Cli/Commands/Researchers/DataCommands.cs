@@ -127,10 +127,11 @@ internal static class DataCommands
             {
                 await predictor.WriteFilesAsync(path);
                 terminal.ProgressText.WriteLine(
-                    Invariant($"{predictor.Table.Rows:#,0} rows and their predictions are in {path}."));
+                    Invariant($"Wrote {predictor.Table.Rows:#,0} rows and their predictions to {path}."));
             }
             if (predictor.Network is { Masks: [_, ..] })
-                terminal.WriteNotes([$"A prediction is the share of pixels inside the mask. {DescribeMasks(path)}"]);
+                terminal.WriteNotes(
+                    [$"Each prediction is the fraction of pixels inside the mask. {DescribeMasks(path)}"]);
             if (parsed.GetValue(json))
                 terminal.OutputText.WriteLine(ToJson(model, predictor));
             else if (path is null)

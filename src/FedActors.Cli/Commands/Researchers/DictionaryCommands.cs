@@ -30,8 +30,8 @@ internal static class DictionaryCommands
             var passed = findings.FindAll(finding => finding.Faults.Count == 0);
             var text = string.Join('\n', passed.Select(datasetCheck =>
                 Invariant(
-                    $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows of {datasetCheck.Patients:#,0} ")
-                    + "patients follow the dictionary."));
+                    $"Dataset {datasetCheck.Name}: all {datasetCheck.Rows:#,0} rows ({datasetCheck.Patients:#,0} ")
+                    + "patients) match the dictionary."));
             terminal.WriteNotes(
                 findings.SelectMany(finding => finding.Notes.Select(note => $"Dataset {finding.Name}: {note}")));
             if (passed.Count < findings.Count)
@@ -66,7 +66,7 @@ internal static class DictionaryCommands
                     csv.WriteRecord(cells.ToArray());
             }
             terminal.WriteResult(parsed.GetValue(json), new { File = path, Patients = count },
-                Invariant($"{count:#,0} synthetic patients are in {path}."));
+                Invariant($"Wrote {count:#,0} synthetic patients to {path}."));
         });
         return command;
     }

@@ -18,7 +18,7 @@ namespace FedActors.Cli.Commands.Researchers;
 /// </summary>
 internal static class PrivacyPlanCommand
 {
-    private const string PrivacyUnit = "all records of one patient of one hospital";
+    private const string PrivacyUnit = "all records of one patient at one hospital";
 
     public static Command Create(Terminal terminal, Option<bool> json)
     {
@@ -129,7 +129,7 @@ internal static class PrivacyPlanCommand
         foreach (var (rounds, epsilon) in forecast.EpsilonByRound)
             PrintLine($"  after {Plural(rounds, "round")}", ResultText.PrivacyBound(epsilon));
         if (DescribeMissingHospitals(plan, size) is { } missing)
-            PrintLine("may be missing", missing);
+            PrintLine("may drop out", missing);
         if (size is { Hospitals: var hospitals } && TrainingWorkload.Estimate(plan.Model, hospitals) is { } workload)
             PrintLine("traffic", $"up to {Bytes(workload.BytesPerRound)} per round in each direction");
         if (size is { } knownSize && forecast.SignalToNoise is { } ratio)
@@ -145,12 +145,12 @@ internal static class PrivacyPlanCommand
         output.WriteLine();
         if (forecast.Verdict is { } verdict)
             output.WriteLine(verdict);
-        output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds pay for attempts that "
-            + "fail. If the signal-to-noise ratio is below 1, the noise outweighs the data in each step.");
+        output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds cover failed attempts. "
+            + "If the signal-to-noise ratio is below 1, the noise outweighs the data in each step.");
         output.WriteLine(forecast.DescribeProtection);
         output.WriteLine(
-            "Not covered: patients of several hospitals (their epsilons add up), facts about whole groups of patients, "
-                + "the timing of messages, and people inside a hospital.");
+            "Not covered: patients treated at several hospitals (their epsilons add up), facts about whole groups of "
+                + "patients, the timing of messages, and people inside a hospital.");
 
         string DescribeDropout(DropoutForecast dropout)
         {
@@ -159,7 +159,7 @@ internal static class PrivacyPlanCommand
                     + "epsilon does not change";
             var text = $"no sum: {dropout.Hospitals} hospitals are too few, but the attempt is charged";
             return dropout.MoreNoise is { } factor
-                ? $"{text}; allowing so few needs {Format(factor)} times the noise"
+                ? $"{text}; allowing so few requires {Format(factor)} times the noise"
                 : text;
         }
     }

@@ -23,7 +23,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
 
     private readonly Option<string?> _config =
         Optional<string?>(
-            "--config", "NODE.conf", "At a hospital: the node file. The command then does not ask the hub.");
+            "--config", "NODE.conf", "At a hospital: the node file. The command then does not contact the hub.");
 
     public Command CreateDatasets() => new("datasets", "Shows the hospitals' datasets and dictionaries.")
     {
@@ -107,7 +107,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         catch (OperationCanceledException)
         {
             throw new FaultException(new Fault(CommandFaults.Interrupted,
-                $"The command was interrupted. '{name}' continues at the hub.", "",
+                $"The command was interrupted. '{name}' will continue at the hub.", "",
                 "Repeat the command to get the result, or run 'fedactors job abort' to end the job."));
         }
     }
@@ -148,7 +148,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
                 await writer.WriteAsync(dataset.Dictionary);
             terminal.WriteNotes(dataset.Differences);
             terminal.WriteResult(parsed.GetValue(json), dataset.ToJson(),
-                $"The dictionary is in {file}. To generate synthetic patients: fedactors data mock {file} --out "
+                $"Wrote the dictionary to {file}. To generate synthetic patients: fedactors data mock {file} --out "
                     + "made-up.csv");
             return (int)ExitCode.Done;
         });

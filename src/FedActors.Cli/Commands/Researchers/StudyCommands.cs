@@ -85,7 +85,7 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             OutputFile.RequireNew(file);
             StudyDossier.Write(parsed.GetValue(_file)!, parsed.GetValue(dictionary), file);
             terminal.WriteResult(parsed.GetValue(json), new { File = file },
-                $"The dossier is in {file}. Search it for \"to be completed\".");
+                $"Wrote the dossier to {file}. Search it for \"to be completed\".");
         });
         return command;
     }

@@ -42,7 +42,7 @@ internal static class DemoCommand
                 && e is OperationCanceledException or FaultException)
             {
             }
-            terminal.ProgressText.WriteLine("The demo has ended. All nodes are stopped.");
+            terminal.ProgressText.WriteLine("The demo has ended. All nodes have stopped.");
         });
         return command;
     }

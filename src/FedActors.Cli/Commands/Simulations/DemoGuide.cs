@@ -38,7 +38,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
     private static string? DescribeStatus(string stage, string[] down) => (stage, down) switch
     {
         ("running", []) => "The job is running.",
-        ("running", [not Visited and var one]) => $"The job continues without {one}.",
+        ("running", [not Visited and var one]) => $"The job is continuing without {one}.",
         ("running" or "waiting", [Visited] or [_, _, ..]) =>
             $"The job is waiting, because it needs {Visited} and three other hospitals.",
         _ => null,
@@ -86,7 +86,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
         {
             await rehearsal.ResubmitAsync(user.Hub, cancellationToken);
             _restartsAtSubmission = _restarts;
-            progress.WriteLine("The demo has resubmitted the job, which resumes where it stopped.");
+            progress.WriteLine("The demo has resubmitted the job, which will resume where it stopped.");
         }
         if (job.IsDone && !_hasConcluded)
         {
@@ -134,7 +134,7 @@ internal sealed class DemoGuide(Rehearsal rehearsal, ConsoleUser user, ProgressL
                 Its {metric.Name} on {result.FormatEvaluatedPatients()} test patients is {estimate:0.00} (95% CI {metric.Range}).
                 That is how often it ranks a patient who died above one who survived.
                 """)
-            : "The noise left too little of the evaluation to report. The report explains why.";
+            : "The evaluation is too noisy to report. The report explains why.";
         var wasKilled = _restarts > 0 || _processes.Keys.Any(IsDown);
         if (result.Warnings.Any(warning => warning.Code == PrivacyFaults.EndedEarly.Code()))
             quality += "\nThe job skipped some steps, because the interruptions used up its spare budget.";

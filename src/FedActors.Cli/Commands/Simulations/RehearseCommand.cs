@@ -66,7 +66,7 @@ internal static class RehearseCommand
                 when (cancellationToken.IsCancellationRequested && e is OperationCanceledException or FaultException)
             {
                 throw new FaultException(new Fault(CommandFaults.Interrupted,
-                    "The rehearsal was interrupted. All nodes are stopped.", "",
+                    "The rehearsal was interrupted. All nodes have stopped.", "",
                     "Run the command again. A rehearsal always starts from scratch."));
             }
         });

@@ -67,7 +67,7 @@ public sealed class LedgerCommandsTests
 
         Assert.That(await Run("privacy", "status", "--ledger", Ledger), Is.Zero);
         Assert.That(_output.ToString(),
-            Does.Contain("stroke").And.Contain("2 of 3 parts charged").And.Contain(head.Hash.ToString()));
+            Does.Contain("stroke").And.Contain("2 of 3 units charged").And.Contain(head.Hash.ToString()));
     }
 
     [Test]
