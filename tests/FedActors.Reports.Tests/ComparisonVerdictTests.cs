@@ -6,7 +6,7 @@ public sealed class ComparisonVerdictTests
 {
     private const string Pays = "Judged by log loss, the federated model outperforms ";
     private const string DoesNotPay =
-        "Federation does not pay here: judged by log loss, the federated model outperforms ";
+        "Federation does not pay off here: judged by log loss, the federated model outperforms ";
 
     // The three hospitals alone have 0.5, 0.625 and 0.75.
     [TestCase(0.53125, 0.5, Pays + "2 of the 3 single-hospital models, and recovers 75% of the gain from pooling")]
@@ -22,7 +22,7 @@ public sealed class ComparisonVerdictTests
     [Test]
     public void One_very_bad_hospital_does_not_make_federation_pay() => Assert.That(
         ComparisonVerdict.Describe(CreateRun(0.7, pooled: 0.5, alone: [0.5, 0.6, 9])),
-        Does.StartWith("Federation does not pay for most hospitals").And.Not.Contain("recovers"));
+        Does.StartWith("Federation does not pay off for most hospitals").And.Not.Contain("recovers"));
 
     [TestCase(0.45, true)]
     [TestCase(0.55, false)]

@@ -292,7 +292,7 @@ public sealed class DisclosureTests : IDisposable
         Assert.That(result.Steps.Select(step => step.Name), Has.None.AnyOf("evaluate", "test"));
         var selecting = await _hospitals.RunAsync($"{Job}, evaluation {{ keep = best, validation = 0.004 }}");
         Assert.That(selecting.FindCurve("training")!.Points.Select(point => point[2]), Is.Not.Empty.And.All.NaN);
-        Assert.That(string.Concat(selecting.Warnings), Does.Contain("and kept the last model"));
+        Assert.That(string.Concat(selecting.Warnings), Does.Contain("It kept the last model"));
     }
 
     [Test]

@@ -110,7 +110,7 @@ public sealed class ScriptMetricsTests
         await RunAsync("target = volume", "predictions=0.9 + 0 * y, outcomes=1 + 0 * y");
 
         Assert.That(Result.Metrics!.Rmse, Is.EqualTo(0.1).Within(1e-9));
-        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("not the values of the target"));
+        Assert.That(Result.Warnings.Select(one => one.Text), Has.Some.Contain("differ from the target"));
     }
 
     [Test]
@@ -161,7 +161,7 @@ public sealed class ScriptMetricsTests
         Assert.That((Result.KeptRound, Result.Metrics), Is.EqualTo(((int?)null, (object?)null)));
         var warnings = string.Join('\n', outcome.Summary.Warnings);
         Assert.That(warnings,
-            Does.Contain("and kept the last model").And.Contain("has no 'dice'").And.Contain(": dsc."));
+            Does.Contain("It kept the last model").And.Contain("has no 'dice'").And.Contain(": dsc."));
         Assert.That(warnings, Does.Not.Contain("chose"));
     }
 
@@ -217,7 +217,7 @@ public sealed class ScriptMetricsTests
         Assert.That(refusal!.Message, Does.Contain("Traceback").And.Contain("one number for each held-out patient"));
     }
 
-    [TestCase("metrics={'dice': 100 * y}", "outside the range")]
+    [TestCase("metrics={'dice': 100 * y}", "outside the job's declared range")]
     [TestCase("metrics={'dice': y[1:]}", "one value for each patient")]
     [TestCase("predictions=y, outcomes=y", "no target")]
     public void A_test_that_does_not_fit_the_job_is_refused(string sent, string reason)

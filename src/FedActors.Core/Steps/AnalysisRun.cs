@@ -174,7 +174,8 @@ public sealed class AnalysisRun
         if (!Limits.IsExact)
             return new RoundTask(this, state, step, participants, quorum);
         if (state.Find<FixedHospitals>() is { } first && !first.ToIds().SequenceEqual(participants))
-            throw CreateMismatchException($"Every sum of this exact job must hold {string.Join(", ", first.Names)}.");
+            throw CreateMismatchException(
+                $"Every sum in this exact job must include {string.Join(", ", first.Names)}.");
 
         // The thresholds of the secure sum follow from this quorum. So no hospital signs a smaller survivor set.
         return new RoundTask(this, state, step, participants, quorum.NeedingAll(participants));

@@ -120,7 +120,8 @@ public sealed record RoundTask(
         if (Step.FullWeight is not { } full || sum.TotalWeight >= min * full)
             return null;
         return new Fault(JobFaults.TooFewHospitals,
-            Invariant($"The survivors of aggregation {State.Sums + 1} hold {(double)sum.TotalWeight / full:0.0%} of ")
+            Invariant($"The hospitals remaining in aggregation {State.Sums + 1} have ")
+                + Invariant($"{(double)sum.TotalWeight / full:0.0%} of ")
                 + Invariant($"the patients, but the job requires {min:0.0%}."),
             "job.participation.minimum-sample-share",
             "Continue in a new job with start-from. List the large hospitals in job.participation.require, so that "

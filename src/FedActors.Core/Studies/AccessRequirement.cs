@@ -26,8 +26,8 @@ public sealed record AccessRequirement(AccessFeature Feature, ImmutableArray<str
 
     private string Name => Feature switch
     {
-        AccessFeature.ExactJob => "answers without differential privacy",
-        AccessFeature.Exploring => "exploring without differential privacy",
+        AccessFeature.ExactJob => "results without differential privacy",
+        AccessFeature.Exploring => "exploratory jobs without differential privacy",
         AccessFeature.TrainingWithoutNoise => "training by gradient steps without differential privacy",
         AccessFeature.MissingHospitals => "exact sums that may lack a hospital",
         AccessFeature.Script => "a researcher's script",

@@ -71,7 +71,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
         var settings = job.Context.Settings;
         if (settings.Dataset != study.Dataset)
             return CreateExcessFault(
-                $"The job reads the dataset '{settings.Dataset}', but its study has '{study.Dataset}'.", where,
+                $"The job reads the dataset '{settings.Dataset}', but its study uses '{study.Dataset}'.", where,
                 "dataset");
         if (job.Limits.Columns.RemoveAll(study.Covers).RemoveAll(StudyPlan.IsHospital) is [_, ..] others)
             return CreateExcessFault(

@@ -227,9 +227,9 @@ public sealed class ModelAdapter
         if (isParticipant)
             yield break;
         if (_model.Baseline is not null)
-            yield return "The comparison judges how the models rank patients, not their absolute risks. The adapted "
-                + "model and the hospital's own model use this hospital's baseline hazard, at the times that its "
-                + "follow-up reaches.";
+            yield return "The comparison assesses how the models rank patients, not their absolute risks. The adapted "
+                + "model and the hospital's own model use this hospital's baseline hazard, at the times within its "
+                + "follow-up period.";
         yield return "If the federated model was trained on these patients, its figures and those of the adapted model "
             + "are optimistic. In that case, adapt it as a participant.";
     }

@@ -40,7 +40,7 @@ internal sealed class FeatureSizeStage(TrainingPlan plan) : IAnalysis
     private static readonly double LogOfBase = PortableMath.Log(4);
 
     public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
-        "counts of patients by the size of their images' features, with differential privacy", rounds: 1,
+        "a histogram of feature magnitudes, with differential privacy", rounds: 1,
         plan.Budget.ToParts(Allocation.LargestShare));
 
     public MaxVectorLengths MaxVectorLengths => new(Length);
@@ -85,7 +85,7 @@ internal sealed class FeatureSizeStage(TrainingPlan plan) : IAnalysis
         if (state.Find<FeatureSize>() is not { } size)
         {
             return result.Warn(AnalysisFaults.NoiseCaveat,
-                "The noise hid the size of the features, so training assumed that they are about 1. Either there "
+                "The noise hid the magnitude of the features, so training assumed that it is about 1. Either there "
                 + "are too few patients for this epsilon, or the frozen layers return only zeros. Evaluate the model "
                 + "before any use.");
         }
@@ -93,7 +93,7 @@ internal sealed class FeatureSizeStage(TrainingPlan plan) : IAnalysis
         if (!size.IsUneven)
             return result;
         return result.Warn(AnalysisFaults.NoiseCaveat,
-            "Many features are more than 20 times smaller than the rest, so the noise may have drowned them and the "
+            "Many features are more than 20 times smaller than the rest, so the noise may have swamped them and the "
             + "model may be much less accurate than it could be. Scale the features to a similar size inside the "
             + "module, and train again.");
     }

@@ -110,8 +110,8 @@ internal abstract class GradientDescent(TrainingPlan plan) : IAnalysis
     {
         var taken = state.Find<Shortened>() ?? new Shortened(CountSteps(state), IsAveraged: true);
         var model = taken.IsAveraged ? "the mean over the last steps" : "taken from the last step";
-        return $"It took {taken.Steps} steps on the noisy mean of all patients' clipped gradients. Their number and "
-            + $"size were determined by the budget. The model is {model}.";
+        return $"Training took {taken.Steps} steps, each using the noisy mean of the clipped gradients. The budget "
+            + $"determined the number and size of the steps. The model is {model}.";
     }
 
     /// <summary>The noisy count of patients, divided by the noise of a sum that takes the whole budget.</summary>

@@ -66,8 +66,8 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", mainly in {TruncatedList.Of(named)}";
         var filling = InputScalingStage.AppliesTo(plan)
-            ? "Missing values are replaced by the column's noisy mean."
-            : "They are filled as in the model that the job started from.";
+            ? "Missing values were replaced by the column's noisy mean."
+            : "Missing values were filled in as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
             Invariant($"About {100 * counts.WithMissing / counts.Patients:0}% of the patients lack a value{columns}. ")
             + filling,

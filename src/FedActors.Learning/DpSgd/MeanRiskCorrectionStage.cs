@@ -82,9 +82,10 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
         var hasOneSum = state.Find<Shortened>() is { Sums: 1 };
         var sums = hasOneSum ? "One noisy sum" : "Two noisy sums";
         var noise = hasOneSum ? "its noise" : "their noise";
+        var points = Math.Ceiling(100 * meanRisk.Uncertainty);
         return result.Explain($"{sums} moved the intercept towards the observed risk of the training "
             + $"patients (calibration in the large). Because of {noise}, the mean predicted risk can still be off "
-            + Invariant($"by about {Math.Ceiling(100 * meanRisk.Uncertainty):0} in 100 patients."));
+            + Invariant($"by about {points:0} percentage {(points == 1 ? "point" : "points")}."));
     }
 
     private string? FindObstacle(AnalysisState state)

@@ -115,8 +115,8 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         return Invariant(
             $"With this noise, an evaluation needs about {CountRequiredPatients(plan, test):#,0} ")
             + $"{test.PatientsLabel}. The noisy "
-            + Invariant($"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No sum was spent ")
-            + "on evaluation. Raise privacy.epsilon, or evaluate the model with a planned validate "
+            + Invariant($"count is {Math.Max(0, test.Patients):#,0}, give or take {2 * noise:#,0}. No budget was ")
+            + "spent on evaluation. Raise privacy.epsilon, or evaluate the model with a planned validate "
             + $"job.{withoutSubgroups}";
     }
 

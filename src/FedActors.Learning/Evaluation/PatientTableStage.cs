@@ -60,7 +60,7 @@ internal sealed class PatientTableStage(TrainingPlan plan, Func<AnalysisState, T
         result = question.Filled.Warn(result, counts[^question.Filled.Length..]);
         if (question.InputsLeftOut > 0)
             result = result.Explain(
-                $"The table of patients has only the first {PatientTableQuestion.MaxInputs} inputs.");
+                $"The patient table includes only the first {PatientTableQuestion.MaxInputs} inputs.");
         if (question.Table.Columns.IsEmpty)
             return result;
         var statistics = question.Table.Read(cohort.Table);

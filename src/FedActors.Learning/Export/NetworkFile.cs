@@ -82,7 +82,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
         var hasTensors = outline?.Layout.Lines.SequenceEqual(model.Layout.Lines) == true;
         if (hasTensors && SettingsJson.Write(outline!.Description) == SettingsJson.Write(model.Network!))
             return null;
-        return new Fault(NetworkFaults.NetworkUnfit, "The job's description of its network does not fit its file.",
+        return new Fault(NetworkFaults.NetworkUnfit, "The job's description of its network does not match the file.",
             "job.model.file", "Export and submit the network with the version of FedActors that the hospitals have.");
     }
 

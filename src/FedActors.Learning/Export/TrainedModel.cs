@@ -59,8 +59,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
 
     /// <summary>Why the model does not predict what its users expect; null if it does.</summary>
     public string? Caveat => Model.Outcome == OutcomeKind.Survival && Baseline is null
-        ? "This model has no baseline hazard, so it predicts relative hazards. For risks, its job needs times that "
-            + "the follow-up reaches, such as times = [365, 1825]."
+        ? "This model has no baseline hazard, so it predicts relative hazards. For risks, its job needs times within "
+            + "the follow-up period, such as times = [365, 1825]."
         : null;
 
     /// <summary>Everything that a user of the model should read: the warning and the caveat.</summary>
@@ -120,7 +120,8 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         if ($"{ModelHash.Compute(model.Model, model.Weights.As(model.Model.Layout).ParametersHash)}" == model.Sha256)
             return model;
         throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
-            "The model's inputs, target or weights have changed since its job ended: they do not have its modelSha256.",
+            "The model's inputs, target or weights have changed since its job ended: they no longer "
+                + "match its modelSha256.",
             file, "Export the job's result again."));
     }
 

@@ -263,6 +263,7 @@ internal sealed class TrainedRegression : IAnalysis
         foreach (var sentence in formula.Model.Spec.Describe(formula.Design))
             yield return sentence;
         if (completedJob.Evaluation.HeldOut > 0)
-            yield return "Held-out patients are not in the fit. To fit all patients, set evaluation.held-out = 0.";
+            yield return "Held-out patients were excluded from the fit. To fit all patients, set "
+                + "evaluation.held-out = 0.";
     }
 }

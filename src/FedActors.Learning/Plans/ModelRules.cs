@@ -126,7 +126,7 @@ internal static class ModelRules
                 "Specify a Python file: run = train.py.");
         if (!ScriptFiles.FitOnePage(ScriptFiles.List(terms)))
             yield return SettingFault.Describe(InputFaults.ValueOutOfRange, "model.files",
-                "No officer could read so much text.", ScriptFiles.PageRule);
+                "This is too much text for an officer to review.", ScriptFiles.PageRule);
         foreach (var file in ScriptFiles.List(terms).Where(file => ScriptFiles.IsCompiled(file.Name)))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.files",
                 $"No officer could read the module '{ScriptFiles.PathOf(file)}'.",

@@ -81,11 +81,11 @@ internal static class ConvergenceCheck
         if (plan.Model.IsNetwork && rounds is [{ Loss: double.PositiveInfinity }, ..])
             return new Fault(TrainingFaults.TrainingRanAway,
                 Invariant(
-                    $"The loss was beyond {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked."),
+                    $"The loss exceeded {DecodedSum.MaxLoss:0e0} from the start, so the training cannot be checked."),
                 "job.target", "A network learns such large numbers poorly. Express the target in a larger unit.");
         if (rounds.Any(round => double.IsInfinity(round.Loss)))
             return DescribeDivergence(plan,
-                Invariant($"A hospital's training loss was beyond {DecodedSum.MaxLoss:0e0}."));
+                Invariant($"A hospital's training loss exceeded {DecodedSum.MaxLoss:0e0}."));
         var losses = rounds.Select(round => round.Loss).Where(double.IsFinite).ToArray();
         if (losses.Length < MinRounds)
             return null;
@@ -163,10 +163,9 @@ internal static class ConvergenceCheck
         var countedWeight = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
         return cap >= DefaultCap && countedWeight > cap && countedWeight < 0.99 * plan.Patients
             ? new Fault(TrainingFaults.WeightCapped,
-                Invariant($"No round counted all of the job's {plan.Patients:#,0} patients. Probably a ")
-                    + Invariant(
-                        $"hospital has more than {cap:#,0} patients and is weighted as if it had only that many. The ")
-                    + "model then "
+                Invariant($"No round counted all of the job's {plan.Patients:#,0} patients. A hospital ")
+                    + Invariant($"probably has more than {cap:#,0} patients and is weighted as if it had only that ")
+                    + "many. The model then "
                     + "differs from one trained on pooled data.", "job.secure-aggregation.weight-cap",
                 "Submit the job under a different name, with ring-bits = 64 and a weight-cap above the largest "
                     + "hospital.")

@@ -27,13 +27,13 @@ internal sealed record ScriptHistory(int FirstRestart, int[] Unchanged)
         if (FirstRestart > 0)
             result = result.Warn(TrainingFaults.ScriptRemembers,
                 $"A hospital restarted the script between its rounds, first for round {FirstRestart}. The script lost "
-                + "what it kept in variables, such as an optimizer that it creates before its loop, so the model can "
+                + "what it kept in variables, such as an optimiser that it creates before its loop, so the model can "
                 + "differ from that of an undisturbed run. A simulation repeats one round in a new process, and warns "
                 + $"with {TrainingFaults.ScriptRemembers.Code()} if its update differs.");
         if (Unchanged.Length > 0)
             result = result.Warn(TrainingFaults.NoWeightChanged,
-                $"These rounds changed no weight: {TruncatedList.Of(Unchanged.Select(FormatRound))}. Check that "
-                + "the script takes steps with a learning rate above 0, and sends the trained weights.");
+                $"These rounds did not change any weights: {TruncatedList.Of(Unchanged.Select(FormatRound))}. Check "
+                + "that the script takes steps with a learning rate above 0, and sends the trained weights.");
         return result;
 
         static string FormatRound(int round) => $"{round}";

@@ -224,11 +224,11 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         if (best.Incomplete > 0)
             result = result.Warn(AnalysisFaults.MetricIncomplete,
                 $"{best.Incomplete} evaluations during training had "
-                + "fewer patients than another. They could neither choose the model nor stop the training, so a "
+                + "fewer patients than another. They could not be used to choose the model or stop early, so a "
                 + "better model may have been missed. A hospital was absent, or a metric was undefined.");
         if (best is { Round: 0, Worse: 0 })
-            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals measured no trained model that they could "
-                + "compare, so the job could neither choose a model nor stop early and kept the last model. If there "
+            return result.Warn(AnalysisFaults.NotEvaluated, "The hospitals had no comparable evaluations of a trained "
+                + "model, so the job could neither choose a model nor stop early. It kept the last model. If there "
                 + "are too few validation patients, raise evaluation.validation.");
         if (best is { Round: 0, IsKept: true })
             result = result.Warn(AnalysisFaults.ModelDoubtful,

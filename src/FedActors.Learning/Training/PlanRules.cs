@@ -78,10 +78,10 @@ internal static class PlanRules
                 $"Set privacy.epsilon instead, or {UseDpSgd}.");
         if (!privacy.DerivesClip)
             yield return CreateConflictFault(
-                "privacy.clip", "dp-auto finds its clip itself.", $"Remove the key, or {UseDpSgd}.");
+                "privacy.clip", "dp-auto chooses its own clipping norm.", $"Remove the key, or {UseDpSgd}.");
         if (privacy.SamplingRate != 1)
             yield return CreateConflictFault(
-                "privacy.sampling-rate", "dp-auto takes all patients in each step.", $"Remove the key, or {UseDpSgd}.");
+                "privacy.sampling-rate", "dp-auto uses all patients in each step.", $"Remove the key, or {UseDpSgd}.");
         if (plan.SecureAggregation.RingBits == 32)
             yield return CreateConflictFault("secure-aggregation.ring-bits",
                 "dp-auto uses 32 bits only where they add less than 3% of noise.",

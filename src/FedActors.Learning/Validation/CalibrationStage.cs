@@ -117,8 +117,8 @@ internal sealed class CalibrationStage
             return result.Explain("The calibration slope comes from a Cox regression on the linear predictor, "
                 + "stratified by hospital.");
         if (!IsBinary)
-            return result.Explain("The calibration intercept is the mean of observed minus predicted. The calibration "
-                + "slope comes from a linear regression of the outcome on the prediction.");
+            return result.Explain("The calibration intercept is the mean difference between observed and predicted "
+                + "values. The calibration slope comes from a linear regression of the outcome on the prediction.");
         StatisticRow[] rows =
         [
             new("auroc", metrics.Auroc!.Value),
@@ -128,7 +128,7 @@ internal sealed class CalibrationStage
         return result.Add(StatisticRow.Validation.Write(rows)).Explain(
             "The calibration slope comes from a logistic regression of the outcome on the logit of the risk, and the "
             + "calibration intercept from one with this logit as an offset. For both, risks were kept 1e-9 away from 0 "
-            + "and 1. The calibration plot has up to ten groups of equal size. The net benefit treats a patient "
-            + "whose risk is at or above the threshold.");
+            + "and 1. The calibration plot has up to ten groups of equal size. The net benefit assumes that patients "
+            + "are treated if their risk is at or above the threshold.");
     }
 }

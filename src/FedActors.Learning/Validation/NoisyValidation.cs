@@ -57,7 +57,7 @@ internal sealed class NoisyValidation : IAnalysis
 
     public IEnumerable<IAnalysis> ListParts()
     {
-        var test = new RepeatedSum(_cohort, "evaluate", "counts and errors of the patients", PlanEvaluation)
+        var test = new RepeatedSum(_cohort, "evaluate", "patient counts and prediction errors", PlanEvaluation)
         {
             MaxVectorLengths = new(PrivateEvaluation.GetMaxLengths(_validated.Goal, _validated.Subgroups)),
         };

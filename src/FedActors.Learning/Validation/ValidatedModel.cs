@@ -72,7 +72,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         Columns = _job.AccessedData.Columns,
         Variables = _job.AccessedData.Variables,
         Noise = [],
-        Work = [$"tests a finished model ({EnumText.Of(_job.Model.Kind)})", $"Model: {_identity}"],
+        Work = [$"evaluates a finished model ({EnumText.Of(_job.Model.Kind)})", $"Model: {_identity}"],
     };
 
     private TargetPlan Target => _design.Target;
@@ -131,7 +131,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
                 continue;
             var substitute = matrix.HasMissingIndicator(input) ? "missing" : $"'{matrix.GetReferenceLevelName(input)}'";
             result = result.Warn(AnalysisFaults.InputsChanged,
-                $"The model does not know all values of '{column.Name}'. The others count as {substitute}.",
+                $"The model recognises only some values of '{column.Name}'. The others count as {substitute}.",
                 column.Name);
         }
         result = result.WithEvaluatedModelHash(_job.ComputeHash(_job.ReadParameters(state.Weights).Hash));

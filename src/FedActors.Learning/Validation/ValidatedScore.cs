@@ -91,7 +91,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
 
     public EvaluationSubgroups Subgroups { get; }
 
-    public AnalysisLimits Limits => new(MaxRounds: 0) { Work = ["tests a prediction"] };
+    public AnalysisLimits Limits => new(MaxRounds: 0) { Work = ["evaluates a prediction"] };
 
     private IEnumerable<string> TargetColumns => (_survival?.Values ?? [_target]).SelectMany(value => value.Columns);
 

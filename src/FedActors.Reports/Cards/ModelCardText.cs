@@ -77,8 +77,8 @@ internal sealed class ModelCardText(ModelCardView card)
         foreach (var limitation in ListValidationLimitations())
             yield return limitation;
         if (Model.Outcome == OutcomeKind.Class)
-            yield return $"The model knows only {FormatClasses()}. It assigns every patient to one of these classes, "
-                + "even a patient who belongs to none.";
+            yield return $"The model recognises only {FormatClasses()}. It assigns every patient to one of these "
+                + "classes, even a patient who belongs to none.";
         if (Model.Outcome is not (OutcomeKind.Real or OutcomeKind.Nothing))
             yield return "The predictions reflect how common the outcome was in the training data. Check their "
                 + "calibration before you use them in another population.";

@@ -29,7 +29,7 @@ public static class ComparisonVerdict
         var helpsOnlyFew = federated > average && !pays;
         var pooling = helpsOnlyFew ? "" : DescribePooling(federated - average, Rate(run.Pooled) - average);
         var scope = helpsOnlyFew ? "for most hospitals" : "here";
-        var lead = pays ? "Judged" : $"Federation does not pay {scope}: judged";
+        var lead = pays ? "Judged" : $"Federation does not pay off {scope}: judged";
         List<string> sentences = [$"{lead} {ranking}{pooling}."];
         if (RanksByChance(run.Federated))
             sentences.Add("Its predictions may be no better than guessing, because the interval reaches 0.5.");

@@ -121,7 +121,7 @@ public static class PaperTables
         [
             "Estimates for numeric variables are per unit, unless the row states a different increment.",
             hasBaseline ? "Baseline rows, such as the intercept, are not ratios." : "",
-            result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise.",
+            result.Privacy.Epsilon is null ? "" : "Intervals and p-values account for the noise.",
             hasDash ? $"A dash marks a number that {dashMeaning}." : "",
             "CI: confidence interval.",
         ];

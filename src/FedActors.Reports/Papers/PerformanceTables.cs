@@ -13,9 +13,9 @@ internal static class PerformanceTables
     private const string ClassNote = "The AUROC compares one class with all others. The sensitivity is the proportion "
         + "of its patients for whom it was the most probable class.";
 
-    private const string MaskNote = "Each class is named by its labels, and its Dice is the mean over the patients who "
-        + "have it. False findings are the proportion of the other patients in whom the model marks at least one "
-        + "pixel.";
+    private const string MaskNote = "Each class is identified by its labels, and its Dice is the mean over the "
+        + "patients who have it. False findings are the proportion of the other patients in whom the model marks at "
+        + "least one pixel.";
 
     /// <summary>Returns the non-empty tables. Each omits the columns that have no value.</summary>
     public static IEnumerable<TextTable> CreateAll(JobResult result)

@@ -120,7 +120,7 @@ internal sealed class ResultEffects
                 + ExplainOffset()
                 + (AreRisksCrude && ArmRow.Table.IsIn(_result) ? "The risks have exact intervals. " : "")
                 + EffectText.ExplainDash(_result, rows)
-                + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values include the noise. ")
+                + (_result.Privacy.Epsilon is null ? "" : "Intervals and p-values account for the noise. ")
                 + "CI: confidence interval.",
         };
     }

@@ -112,7 +112,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         yield return new("Results", "The researchers and hospitals may publish them.");
         if (HasExactSums && plan.MinimumCount > 1)
             yield return new("Counts in results", new SmallCounts(plan.MinimumCount).Explanation
-                + (plan.Budget is null ? "" : " With differential privacy, they have noise instead."));
+                + (plan.Budget is null ? "" : " With differential privacy, they are noisy instead."));
         yield return new("The hub", "It sees the jobs and any files or scores in them. It cannot read aggregates or "
             + "results unless one of these hospitals runs it or colludes with it.");
     }
@@ -199,10 +199,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     }
 
     private string DescribeExploring() => plan.Explore.Jobs > 0
-        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without differential privacy may run, and no officer "
-            + "sees them first. "
-            + "A few crafted ones can read whole rows."
-        : "Jobs without differential privacy have run that no officer has seen first. They may have read whole rows.";
+        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without differential privacy may run without an "
+            + "officer's review. A few crafted ones can read whole rows."
+        : "Jobs without differential privacy have run without an officer's review. They may have read whole rows.";
 
     private IEnumerable<Fact> ListRisksOfJobs()
     {
@@ -213,8 +212,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + $"The study has minimum-count = {plan.MinimumCount}.");
         if (plan.UnplannedJobs > 0)
             yield return new Fact("UNPLANNED JOBS",
-                $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run that no "
-                    + "officer sees first, so nobody can check whether one is crafted to reveal a patient's data "
+                $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run without an "
+                    + "officer's review, so nobody can check whether one is crafted to reveal a patient's data "
                     + "through its duration or failure. Such a job may supply its own network and initial weights.");
         if (MayShowHospitals)
             yield return CreateRisk(
@@ -232,8 +231,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
         if (ListJobNames(job => job.HasNoise && !job.Context.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
             yield return CreateRisk("INITIAL WEIGHTS", jobsWithFiles,
-                "Epsilon does not cover what the initial weights already contain, for example from earlier training "
-                + "on your patients. The hub can read any files attached to a job.");
+                "Epsilon does not cover what the initial weights or frozen layers already contain, e.g. from training "
+                + "on your patients. The hub can read a job's attached files.");
         if (ListJobNames(job =>
             !job.HasNoise && job.Context.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
             yield return CreateRisk("SUPPLIED MODEL", jobsWithGivenModel,

@@ -70,15 +70,15 @@ public static class Dossier
             + "ends, each hospital deletes its key to a result and its copy of a model's weights, but keeps the "
             + $"readable result. FedActors deletes no other copy. Retention period: {Blank}"),
         new("Records", "Each hospital keeps its decisions, a log of every sum it has sent, and its privacy ledger. "
-            + "These contain no patient values, and FedActors never deletes them."),
+            + "These contain no patient data, and FedActors never deletes them."),
     ];
 
     private static IEnumerable<Fact> ListSafeguards(StudyDescription words) =>
     [
         new("Warning", "This version of FedActors must not see real patients. It has had no independent security "
             + "audit, and SECURITY.md lists its known issues."),
-        new("Approval", "The node answers only after its data officer has approved the study. The officer can withdraw "
-            + "at any time, and can choose to see each result first."),
+        new("Approval", "The node responds only after its data officer has approved the study. The officer can "
+            + "withdraw at any time, and can choose to see each result first."),
         new("Identity", "Each member has its own key, and all connections use TLS with certificates at both ends. An "
             + "approval holds only for the keys that the officer has seen."),
         new("Code", DescribeCode(words)),

@@ -72,7 +72,7 @@ internal sealed record ExpressionDescriber(ColumnLabels Labels, DataDictionary D
         // A study with a faulty definition still needs a page, on which the officer refuses it.
         catch (FaultException)
         {
-            return $"the faulty text {Quote(text)}";
+            return $"the invalid text {Quote(text)}";
         }
     }
 

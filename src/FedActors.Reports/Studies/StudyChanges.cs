@@ -84,7 +84,7 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
         .. FactIfChanged("Contact", Old.Legal.Contact, New.Legal.Contact),
         .. FactIfChanged("End date", Invariant($"{Old.Ends:yyyy-MM-dd}"), Invariant($"{New.Ends:yyyy-MM-dd}")),
         .. FactIfChanged("Minimum count", $"{Old.MinimumCount}", $"{New.MinimumCount}"),
-        .. FactIfChanged("Exploring without differential privacy", Describe(Old.Explore), Describe(New.Explore)),
+        .. FactIfChanged("Exploratory jobs without differential privacy", Describe(Old.Explore), Describe(New.Explore)),
         .. FactIfChanged("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
         .. FactIfChanged("Unplanned jobs", $"{Old.UnplannedJobs}", $"{New.UnplannedJobs}"),
     ];

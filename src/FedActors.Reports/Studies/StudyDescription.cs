@@ -93,8 +93,8 @@ public sealed class StudyDescription(
             names.AddRange(declared.Select(Labels.Name));
             if (column.EndsWith('*'))
                 names.Add(column == "*"
-                    ? "each column that the dictionary gains"
-                    : $"each column that fits {Quotation.Quote(column)}");
+                    ? "any column added to the dictionary"
+                    : $"any column matching {Quotation.Quote(column)}");
             else if (singleColumnPlan.ListsHospital())
                 names.Add("the hospital's name");
             else if (declared.Count == 0)
@@ -166,7 +166,7 @@ public sealed class StudyDescription(
             { Outcome: OutcomeKind.Binary } => "yes or no",
             _ => "a number",
         });
-        yield return new("Layer types", string.Join(", ", network.Layers.DefaultIfEmpty("none")));
+        yield return new("Layer types", LayerText.Join(network.Layers.DefaultIfEmpty("none")));
         var trained = NetworkFile.HasOnlyPlaceholder(model.Layout) ? 0 : model.Layout.Length;
         yield return new("Weights", Invariant($"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen"));
 
@@ -207,7 +207,7 @@ public sealed class StudyDescription(
             return LocalRows is { } all ? Invariant(
                 $"all training rows, which are up to {all:#,0} here") : "all training rows";
         var here = LocalRows is { } rows
-            ? Invariant($", which would be {Math.Ceiling(passes * rows):#,0} if all {rows:#,0} rows here trained")
+            ? Invariant($", which would be {Math.Ceiling(passes * rows):#,0} if all {rows:#,0} rows here were used")
             : "";
         var growth = workload.GrowsForFewRows
             ? "; more if all hospitals together would use fewer than 32 rows"

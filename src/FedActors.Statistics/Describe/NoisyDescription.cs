@@ -110,7 +110,7 @@ internal sealed class NoisyDescription
         result = _cohort.AddPatients(result, groups[0].Patients, events: null, groups[0].NoiseOfPatients)
             .Add(PatientsRow.Table.Write(table.Rows))
             .Explain("Means, standard deviations and percentages come from noisy sums, without rounding any value. "
-                + "Percentages exclude missing values. Their 95% intervals (delta method) include the noise. With "
+                + "Percentages exclude missing values. Their 95% intervals (delta method) account for the noise. With "
                 + "differential privacy, there are no quartiles, and the groups were not tested.")
             .WithUnits(_columns.Select(
                 noisyColumn => KeyValuePair.Create(noisyColumn.Value.Column!.Name, noisyColumn.Value.Column.Unit)));

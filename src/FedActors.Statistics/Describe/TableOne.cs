@@ -84,9 +84,9 @@ public sealed class TableOne(
         return WarnOfSparseTables(result).Add(differences)
             .Explain("Means were compared by Welch's test, and ranks by the Kruskal-Wallis test, in which values "
                 + "within a narrow range (a tenth of a standard deviation near the mean) count as tied. Proportions "
-                + "were compared by the chi-square test; two-by-two tables with Yates's correction, and also by "
-                + "Fisher's exact test. Standardised differences (SMD) are absolute, and averaged over the pairs of "
-                + "groups. No p-value is adjusted for multiple testing.");
+                + "were compared by the chi-square test. For two-by-two tables, we applied Yates's correction and also "
+                + "used Fisher's exact test. Standardised differences (SMD) are absolute, and averaged over the pairs "
+                + "of groups. No p-value is adjusted for multiple testing.");
     }
 
     private JobResult WarnOfSparseTables(JobResult result)

@@ -67,6 +67,6 @@ internal sealed class LikelihoodRatios
         foreach (var (term, part) in _tested.Zip(_fits.Estimate(state)))
             result = result.Add(Test(term.Name, whole, part));
         return (result with { Tests = result.Tests!.Value.AddRange(later) })
-            .Explain("Each term that is not part of an interaction has a likelihood-ratio test.");
+            .Explain("Each term that is not part of an interaction was assessed with a likelihood-ratio test.");
     }
 }

@@ -65,7 +65,8 @@ public sealed class PredictionEvaluationStage(
         result = evaluator.Publish(sums!.Histogram, sums.Measures!, result);
         if (result.Metrics is not { } metrics)
             return result.Warn(AnalysisFaults.NotEvaluated,
-                $"The evaluation has no metrics, because no test patient has one of the outcomes. {MorePatients}");
+                "The evaluation has no metrics, because one of the outcomes never occurs among the "
+                    + $"test patients. {MorePatients}");
         result = result.WithMetrics(metrics with { N = result.RoundTotal(metrics.N) })
             .WithEvaluation(new EvaluatedPatients(model.IsHeldOut, result.RoundTotal(sums.Patients)));
         if (evaluator.RankedOutputs > 0)
@@ -75,9 +76,10 @@ public sealed class PredictionEvaluationStage(
                 + "so the hospitals' own evaluation uses training patients and is optimistic.");
         result = InvertedScoreCheck.Report(result, sums, model.Goal);
         if (sums.OtherOutcomes > 0)
-            result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the script sent are not the values "
+            result = result.Warn(AnalysisFaults.ModelDoubtful, "The outcomes that the script sent differ "
+                + "from the target "
                 + Invariant(
-                    $"of the target, at {sums.OtherOutcomes} hospitals. The metrics describe the script's outcomes."));
+                    $"at {sums.OtherOutcomes} of the hospitals. The metrics describe the script's outcomes."));
         return MetricWarnings.WarnOfReversedRanks(result);
     }
 

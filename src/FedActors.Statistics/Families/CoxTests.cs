@@ -90,8 +90,8 @@ internal sealed class CoxTests(FinishedFit finished)
         if (!(overall.P < SignificanceLevel))
             return result;
         return result.Warn(AnalysisFaults.AssumptionDoubtful, "The hazards do not look proportional (p = "
-            + $"{NumberText.Of(overall.P, 2)}). A hazard ratio is then an average over time. The tests name the terms. "
-            + "You can put such a term into strata() in the formula.");
+            + $"{NumberText.Of(overall.P, 2)}). A hazard ratio is then an average over time. The tests show which "
+            + "terms are affected. You can put such a term into strata() in the formula.");
 
         ResultTest Test(string name, int[] columns) =>
             Significance.TestAllZero(

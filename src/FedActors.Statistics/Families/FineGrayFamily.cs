@@ -74,7 +74,8 @@ internal sealed class Subdistribution(
     public override IEnumerable<string> Describe(Design design) =>
     [
         $"The event is the value {status.Levels[cause]} of {Labels.Quote(status)}. The value {status.Levels[0]} means "
-            + "censored, and all other values compete. Each hospital estimated its own censoring distribution.",
+            + "censored, and all other values are competing events. Each hospital estimated its "
+            + "own censoring distribution.",
         .. base.Describe(design),
     ];
 

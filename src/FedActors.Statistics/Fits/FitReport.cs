@@ -84,7 +84,7 @@ internal sealed class FitReport(Estimates estimates, string[] names, FitRemedies
         if (OnlyHospitalsSeparate)
             return result.Warn(
                 AnalysisFaults.EstimateMissing, $"No finite estimate exists for {QuoteTerms(estimates.IsInfinite)}, "
-                + "because such a hospital has no event, or only events. The other estimates hold.",
+                + "because such a hospital has no event, or only events. The other estimates remain valid.",
                 ListTerms(estimates.IsInfinite));
         if (Status == FitStatus.Separated)
             return result.Warn(RegressionFaults.Separation,

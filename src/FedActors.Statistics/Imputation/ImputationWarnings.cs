@@ -102,8 +102,8 @@ internal sealed class ImputationWarnings(
     {
         if (aliased.Length > 0)
             yield return $"Among the patients who have {TruncatedList.Quote([.. aliased.Select(plan.GetTargetName)])}, "
-                + "a predictor never varies or duplicates others. If that is not so for those with a missing value, "
-                + "nothing in the data says what it is.";
+                + "a predictor never varies or duplicates others. If that is not true of patients with a missing "
+                + "value, the data give no basis for imputing it.";
         var donors = Incomplete.Where(plan.UsesPredictiveMeanMatching).Select(k => counts.Used - _missing[k]);
         if (donors.Any(patients => patients < EnoughDonors * counts.HospitalsWithPatients))
             yield return $"The hospitals have fewer than {EnoughDonors} patients with an outcome on average. A missing "

@@ -128,6 +128,6 @@ internal sealed class MultipleImputation
             yield return "The outcome was imputed by predictive mean matching, with donors from the same hospital. A "
                 + $"hospital with fewer than {MatchingDonors.Min} donors rounded the draws of the linear model.";
         yield return "Estimates were pooled by Rubin's rules. The 95% intervals and two-sided p-values use Student's "
-            + "t, with the degrees of freedom of Barnard and Rubin. Each term has the joint test D1.";
+            + "t, with the degrees of freedom of Barnard and Rubin. Each term was tested jointly with the D1 test.";
     }
 }

@@ -67,12 +67,13 @@ public sealed class BaselineHazardStage(
             return result;
         if (baseline.Times.Where((_, k) => sums.Patients[k] < sums.Fitted).ToList() is [var partial, ..])
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "The follow-up of some hospitals begins late, or "
-                + $"ends before time {NumberText.Of(partial)}. The others' baseline hazard stands in for theirs.");
+                + $"ends before time {NumberText.Of(partial)}. The other hospitals' baseline hazard is used "
+                + "in place of theirs.");
 
         var centre = baseline.Centre + fitIn(state)!.CentreOfRows;
         var rows = baseline.Times.Zip(
             baseline.CumulativeHazard, (time, sum) => new BaselineRow(time, Math.Exp(-sum), sum, centre));
         return result.Add(BaselineRow.Table.Write(rows)).Explain("Risks use one cumulative baseline hazard: the mean "
-            + "of the hospitals' own, weighted by their patients.");
+            + "of the hospitals' baseline hazards, weighted by patient count.");
     }
 }

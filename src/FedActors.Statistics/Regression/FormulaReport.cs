@@ -64,7 +64,7 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
             result =
                 result.Add(Estimates.ComputeWaldTest(term.Name, indices.Where(k => _coefficients[k].Term == term)));
         var test = finished.Method.Likelihood.HasDispersion ? "F" : "Wald";
-        return result.Explain($"Each term has a joint {test} test of its coefficients.");
+        return result.Explain($"Each term's coefficients were tested jointly with a {test} test.");
     }
 
     // The term hospital describes these very hospitals, so it needs no more of them.

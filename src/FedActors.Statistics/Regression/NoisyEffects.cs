@@ -119,7 +119,7 @@ internal sealed class NoisyEffects
         result = Treatment.AddNames(Model.WithLabels(result, Model.WidestDesign), _arm, Model.Labels);
         result = result.Explain($"We compared the risk of {Model.Outcome.Name} between the values of {_arm.Name}, from "
             + "noisy counts. Differences and odds ratios have 95% Wald intervals, and risk ratios have Fieller's "
-            + "intervals. All intervals and two-sided p-values include the noise.");
+            + "intervals. All intervals and two-sided p-values account for the noise.");
         result = result with { Methods = [.. result.Methods, .. Model.DescribeTerms(FormulaModel.ListAllLevels)] };
 
         var minPatients = Math.Max(result.MinimumCount, PatientsPerNoise * noise);

@@ -244,8 +244,8 @@ internal sealed class NoisyRegression
         string[] numbers = [.. coefficients.UnresolvedNumbers.Select(k => _design.Columns[k].Name)];
         if (numbers.Length > 0)
             return $"The noise hides all coefficients, because the fit could not adjust for "
-                + $"{TruncatedList.Quote(numbers)}. Such a number fills only a small part of its range, or resembles "
-                + $"another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
+                + $"{TruncatedList.Quote(numbers)}. Such a variable covers only a small part of its range, or "
+                + $"resembles another term. Declare a narrower range, or cap it with pmin() and pmax(). {More}";
         return $"The noise hides {TruncatedList.Quote([.. hiddenEstimates.Select(estimate => estimate.Name)])}. "
             + $"Such a term is rare, has few events, or resembles another term. Merge or remove rare values. {More}";
     }
@@ -258,7 +258,7 @@ internal sealed class NoisyRegression
             yield return sentence;
         var dispersion = _noisy.Family.OutcomeRange is null ? "" : ", with one estimated dispersion";
         yield return $"Standard errors are model-based{dispersion}, and were raised where the sandwich estimate was "
-            + "larger. They include the noise, as do the 95% Wald intervals and the two-sided p-values.";
+            + "larger. They account for the noise, as do the 95% Wald intervals and the two-sided p-values.";
         yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If a few patients have "
             + "extreme values, clipping can shift an estimate from the ordinary one, and the rule does not detect "
             + "that.";

@@ -49,7 +49,8 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
             result = result.Add(test);
             if (test.Df < groups.Count - 1)
                 result = result.Warn(AnalysisFaults.EstimateMissing, $"The test '{name}' does not compare all groups. "
-                    + "It compares patients within a hospital or stratum, and some groups never meet there.");
+                    + "It compares patients within a hospital or stratum, and some groups never occur "
+                    + "together in one.");
             rows.AddRange(groups.Select(group => new LogRankRow(
                 survival.GetGroupName(group), survival.GetCauseName(cause), small.Round(patients[group]),
                 small.Round(observed[group]), PublishExpected(group))));

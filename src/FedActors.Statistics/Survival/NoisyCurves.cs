@@ -136,7 +136,7 @@ internal sealed class NoisyCurves
         return WarnOfRounding(NoisyEstimate.AddNoiseTable(result, estimates), bias).Explain(
             $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
             + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95% intervals (delta "
-            + "method) include the noise. The numbers at risk contain noise, and the groups were not tested. A "
+            + "method) account for the noise. The numbers at risk contain noise, and the groups were not tested. A "
             + "median is the first grid time at which its curve reaches 0.5.");
     }
 

@@ -290,7 +290,7 @@ public sealed class DpAutoTests
 
         Assert.That(trained.Result.Warnings.Single().Code, Is.EqualTo(EndedEarly));
         Assert.That(trained.Result.Methods, Has.Some.Contains($"It completed {steps} of 20 training steps.")
-            .And.Some.Contains($"It took {steps} steps"));
+            .And.Some.Contains($"Training took {steps} steps"));
         Assert.That(trained.Result.Metrics!.Auroc, Is.EqualTo(whole.Metrics.Auroc!).Within(0.05));
         Assert.That(trained.Tested.Values.ToArray().Average(),
             Is.EqualTo(whole.Tested.Values.ToArray().Average()).Within(0.03));

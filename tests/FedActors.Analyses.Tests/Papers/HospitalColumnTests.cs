@@ -62,7 +62,7 @@ public sealed class HospitalColumnTests
 
         Assert.That(result.Curves.Select(curve => curve.Group).Distinct(), Has.Exactly(4).StartsWith("hospital="));
         Assert.That(result.Tests!.Value.Single().P, Is.NaN);
-        Assert.That(result.Warnings.Select(warning => warning.Text), Has.Some.Contain("never meet"));
+        Assert.That(result.Warnings.Select(warning => warning.Text), Has.Some.Contain("never occur together"));
     }
 
     [Test]

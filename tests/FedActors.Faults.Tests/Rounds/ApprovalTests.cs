@@ -240,8 +240,8 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Ask(noisy).Number, Is.EqualTo(StudyFaults.AccessAbovePolicy));
         Assert.That(Judge.EvaluateRelease("trial.noisy").Verdict, Is.EqualTo(Verdict.Refused));
         Assert.That(Ask(_study.Hash).Reason,
-            Does.Contain("planned is needed for answers without differential privacy (job planned)")
-            .And.Contain("trusted is needed for exploring without differential privacy"));
+            Does.Contain("planned is needed for results without differential privacy (job planned)")
+            .And.Contain("trusted is needed for exploratory jobs without differential privacy"));
     }
 
     [Test]

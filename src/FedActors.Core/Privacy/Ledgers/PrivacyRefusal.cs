@@ -21,7 +21,7 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     public sealed record BudgetExhausted(
         string Scope, PrivacyBudget Spent, PrivacyBudget Requested, PrivacyBudget Limit) : PrivacyRefusal(
             PrivacyFaults.BudgetExhausted,
-            $"The patients of '{Scope}' do not have enough privacy budget for this job. Spent: {Spent}. "
+            $"The patients in '{Scope}' do not have enough privacy budget for this job. Spent: {Spent}. "
                 + $"Requested: {Requested}. Limit: {Limit}.",
             "Submit a job with a smaller epsilon. Only the hospital's data officer can raise the limit, "
                 + "in the policy file.");
@@ -82,8 +82,9 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
     /// </summary>
     public sealed record LedgerDisputed(LedgerHead Claimed) : PrivacyRefusal(
         PrivacyFaults.LedgerRollback,
-        $"The hub knows a head that this ledger lacks: '{Claimed}'. The hospital's current key has not signed it. If "
-            + "the hospital has a new key and a restored ledger, pass this head to 'privacy reconcile --witness'.",
+        $"The hub reports a head that is not in this ledger: '{Claimed}'. The hospital's current key has not signed "
+            + "it. If the hospital has a new key and a restored ledger, pass this head to "
+            + "'privacy reconcile --witness'.",
         "If the ledger was never restored or replaced, the head is false. Tell the hub's operator.");
 
     /// <summary>The ledger file was changed by another program.</summary>

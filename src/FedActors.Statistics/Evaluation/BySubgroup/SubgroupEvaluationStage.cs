@@ -51,7 +51,7 @@ public sealed class SubgroupEvaluationStage : IAnalysis
 
     public AnalysisLimits Limits => _subgroups.Variables.IsEmpty
         ? new AnalysisLimits(MaxRounds: 0)
-        : new AnalysisLimits(MaxRounds: 4) { Sums = ["the counts and errors of the test, for each subgroup"] };
+        : new AnalysisLimits(MaxRounds: 4) { Sums = ["patient counts and prediction errors by subgroup"] };
 
     public MaxVectorLengths MaxVectorLengths =>
         new(Math.Max(
@@ -126,11 +126,12 @@ public sealed class SubgroupEvaluationStage : IAnalysis
     {
         foreach (var note in subgroupSums.Notes)
             result = result.Warn(EvaluationFaults.SubgroupsChanged, note.Text, note.Variables);
-        result = result.Explain("Each subgroup was evaluated like the whole set, with the same model and threshold. "
-            + "The intervals are not adjusted for the number of subgroups.");
+        result = result.Explain("Each subgroup was evaluated in the same way as the whole set, with the same model and "
+            + "threshold. The intervals are not adjusted for the number of subgroups.");
         return subgroupSums.Own is null || result.Metrics!.ByClass is not null
             ? result
-            : result.Explain("The subgroups take the values of the script's metrics in the order of patients.csv.");
+            : result.Explain("The script's metric values were assigned to subgroups by their row "
+                + "order in patients.csv.");
     }
 
     // Sums can decide whether a target is a number, or yes or no.

@@ -108,8 +108,9 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
             .Add(RocCurvePoint.Curve.Write(TraceRoc(histogram, ranks, result.SmallCounts)))
             .Add(CalibrationPoint.Curve.Write(calibration));
         return AddNetBenefit(result, vector)
-            .Explain("The AUROC compares patients of all hospitals, from counts in 1,024 ranges of risk. Its interval "
-                + "comes from the infinitesimal jackknife over patients. Proportions have Wilson intervals.");
+            .Explain("The AUROC compares patients across all hospitals and was computed from counts in 1,024 risk "
+                + "bins. Its interval comes from the infinitesimal jackknife over patients. Proportions "
+                + "have Wilson intervals.");
     }
 
     protected override double Standardize(double probability) => (Logit(probability) - Logits.Mean) / Scale;

@@ -56,9 +56,9 @@ public static class MaskMetrics
     /// <param name="shortage">A sentence that says how many patients a class needs.</param>
     public static JobResult Publish(EvaluatedMetrics metrics, string shortage, JobResult result)
     {
-        result = result.WithMetrics(metrics).Explain("A patient's Dice adds the overlaps and sizes of all their "
-            + "masks, at the network's resolution. Each class has the mean Dice of the patients who have it. Any other "
-            + "patient counts as a false finding if the network marks at least one pixel.");
+        result = result.WithMetrics(metrics).Explain("A patient's Dice was computed from the summed overlaps and sizes "
+            + "of all their masks, at the network's resolution. The Dice for a class is the mean over the patients who "
+            + "have that class. Any other patient counts as a false finding if the network marks at least one pixel.");
         if (metrics.ByClass!.Count > 1)
             result = result.Explain("The overall Dice is the mean over classes. Its confidence interval averages the "
                 + "limits of the classes, which is conservative however they are correlated.");

@@ -113,7 +113,7 @@ public sealed record MetricSums(Metric Metric, long Tested)
     {
         var fraction = (value - metric.Minimum) / (metric.Maximum - metric.Minimum);
         if (fraction is < -RangeTolerance or > 1 + RangeTolerance)
-            throw new FormatException($"A value of the metric '{metric.Name}' is outside the range of the job, "
+            throw new FormatException($"A value of the metric '{metric.Name}' is outside the job's declared range, "
                 + Invariant($"{metric.Minimum} to {metric.Maximum}. Limit the values in the script, ")
                 + "or declare a wider range.");
         return (long)Math.Round(QuantisationSteps * Math.Clamp(fraction, 0, 1));

@@ -32,7 +32,7 @@ public static class MetricWarnings
             tolerated = Math.Max(tolerated, observed / 10 + 2.5 * Math.Sqrt(probability * probability + noise * noise));
         if (Math.Abs(predicted - observed) <= tolerated)
             return result;
-        var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train more rounds.";
+        var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train for more rounds.";
         return result.Warn(AnalysisFaults.ModelDoubtful,
             Invariant($"The mean predicted risk{ofClass} is {100 * predicted:0.0}%, but the observed risk is ")
             + Invariant($"{100 * observed:0.0}%. Do not use the probabilities. {remedy}"));

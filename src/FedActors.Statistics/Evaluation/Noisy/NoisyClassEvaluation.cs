@@ -81,8 +81,8 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
             metrics = metrics with { MacroAuroc = macro.Value, MacroAurocInterval = macro.Interval };
         result = result.WithMetrics(metrics).Explain(
             "The accuracy comes from a noisy table of true and predicted classes, and each class's AUROC from a noisy "
-            + "histogram. Patients in the same bin count as tied, which lowers the AUROC. The intervals include the "
-            + "noise.");
+            + "histogram. Patients in the same bin count as tied, which lowers the AUROC. The intervals account for "
+            + "the noise.");
         if (!macro.ExceedsNoise)
             result = result.Explain("There is no macro AUROC, because a class has too few patients for the noise.");
 

@@ -32,7 +32,7 @@ internal sealed class NoisyDiceEvaluation(ImmutableArray<string> classes, double
     {
         var metrics = Estimate(totals, noise);
         result = MaskMetrics.Publish(metrics, "A class needs enough patients to outweigh the noise.", result)
-            .Explain("These figures come from a noisy sum, and their intervals include it.");
+            .Explain("These figures come from a noisy sum, and their intervals account for the noise.");
         return metrics.Own[0].Low <= 0 ? WarnOfChance(result, "its Dice may be 0") : result;
     }
 

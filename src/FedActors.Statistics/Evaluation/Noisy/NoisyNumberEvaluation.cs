@@ -54,7 +54,7 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
             RmseInterval = new Interval(ToRmse(squares.Low), ToRmse(squares.High)),
         }).Explain(
             $"The RMSE comes from a noisy sum. Each error is capped at {largest}, so the true RMSE can be "
-            + "larger. Its interval includes the noise.");
+            + "larger. Its interval accounts for the noise.");
         if (totals[ClippedCountOffset] > CriticalValue * noise)
             result =
                 result.Warn(AnalysisFaults.NoiseCaveat,

@@ -80,9 +80,9 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         };
         result = NoisyEstimate.AddNoiseTable(result, [new NamedEstimate("AUROC", auroc.Estimate)])
             .WithMetrics(metrics)
-            .Explain($"The metrics come from one noisy histogram, in {Bins} ranges of risk. Patients in one range "
-                + "count as tied, which lowers the AUROC. Its interval includes the noise, and reaches up to the best "
-                + "order of the ties.")
+            .Explain($"The metrics come from one noisy histogram with {Bins} risk bins. Patients in the same bin "
+                + "count as tied, which lowers the AUROC. The interval accounts for the noise, and its upper limit "
+                + "assumes the most favourable ordering of ties.")
             .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)))
             .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)));
 
@@ -94,8 +94,9 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
         var noiseOfRisk = noise / ErrorWeight / patients;
-        result = result.Explain("The evaluation noise can move its mean predicted risk by about "
-            + Invariant($"{Math.Ceiling(100 * Interval.Z975 * noiseOfRisk):0} in 100 patients."));
+        var points = Math.Ceiling(100 * Interval.Z975 * noiseOfRisk);
+        result = result.Explain("The evaluation noise can shift its mean predicted risk by about "
+            + Invariant($"{points:0} percentage {(points == 1 ? "point" : "points")}."));
         return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }
 

@@ -60,8 +60,8 @@ internal sealed class RiskCalibration(BaselineHazard baseline, string[] groups, 
         if (ListRows(vector, result.SmallCounts).ToList() is not [_, ..] rows)
             return result;
         return result.Add(RiskCalibrationRow.Table.Write(rows)).Explain(
-            "The observed risk is the mean of the hospitals' Kaplan-Meier estimates, weighted by their patients. In "
-                + "each third of the predicted risks, it is the mean of the pseudo-values of these estimates.");
+            "The observed risk is the mean of the hospitals' Kaplan-Meier estimates, weighted by patient count. In "
+                + "each tertile of predicted risk, it is the mean of the pseudo-values of these estimates.");
     }
 
     // Null if nobody knows the risk until that time: the last patient was censored before it.

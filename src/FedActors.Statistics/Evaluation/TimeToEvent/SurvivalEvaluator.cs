@@ -73,7 +73,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
         result = result.WithMetrics(ReadMetrics(vector, []));
         result = _calibration?.Publish(vector, RatioSums.Read(vector, Loss).Patients, result) ?? result;
         return result.Explain("The C-index compares patients at the same hospital. "
-            + Invariant($"The survival curves round times up to multiples of {ChooseWidth():G3}."));
+            + Invariant($"For the survival curves, times were rounded up to multiples of {ChooseWidth():G3}."));
     }
 
     // Rows are compared only with those at the same place.
