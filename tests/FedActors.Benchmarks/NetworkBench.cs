@@ -109,9 +109,9 @@ internal sealed record NetworkBench(string Model, int Patients)
         {
             if (node.Name != LocalFederation.Hub)
                 return;
-            if (idle.Count == 0 && Regex.IsMatch(line, "Study .* is proposed"))
+            if (idle.Count == 0 && Regex.IsMatch(line, "Study .* was proposed"))
                 idle = [.. hospitals.Select(hospital => Programs.ReadCounter(hospital.Id, "status", "VmRSS"))];
-            if (Regex.IsMatch(line, @"Aggregation \d+ is committed"))
+            if (Regex.IsMatch(line, @"Committed aggregation \d+"))
                 commits.Add([.. hospitals.Select(Measure)]);
         };
         await rehearsal.RunAsync(cancellationToken);

@@ -95,9 +95,9 @@ internal sealed record NodeRoundBench(int Hospitals, int Parameters, int Rounds)
         {
             if (node.Name != LocalFederation.Hub)
                 return;
-            if (idle.Count == 0 && Regex.IsMatch(line, "Study .* is proposed"))
+            if (idle.Count == 0 && Regex.IsMatch(line, "Study .* was proposed"))
                 idle = nodes.Values.ToDictionary(one => one, one => Programs.ReadCounter(one.Id, "status", "VmRSS"));
-            if (Regex.IsMatch(line, @"Aggregation \d+ is committed"))
+            if (Regex.IsMatch(line, @"Committed aggregation \d+"))
                 commits.Add(new Commit(Stopwatch.GetTimestamp(), nodes.Values.Sum(one => Programs.MeasureCpu(one.Id)),
                     Programs.ReadCounter(node.Id, "io", "wchar")));
         };

@@ -47,7 +47,7 @@ public sealed class BackupTests : StudyFixture
         Ask($"privacy reconcile --ledger {Federation.LedgerFile("paris")} --operator Ode --reason Fire. "
             + $"--shared-up-to {report.LedgerRecord} --witness {head}");
         await Federation.StartAsync(NodeOf("paris"));
-        WaitForReason("each job of this study waits");
+        WaitForReason("each job in this study needs");
         Assert.That(CountReleases("paris"), Is.Zero);
         Decide("paris", "approve trial --job unused");
 

@@ -215,7 +215,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.System, "Aggregation study.small#3: its vectors are added here");
+        var opened = LogLine.Of(aggregator.System, "Aggregation study.small#3: summing the vectors on this node");
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
 
@@ -236,8 +236,8 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var job = _federation.WriteJob();
         var hub = await StartHub();
         var aggregator = await StartAggregator(hub);
-        var opened = LogLine.Of(aggregator.System, "Aggregation study.small#4: its vectors are added here");
-        var lost = LogLine.Of(hub.System, "its vectors are added here now");
+        var opened = LogLine.Of(aggregator.System, "Aggregation study.small#4: summing the vectors on this node");
+        var lost = LogLine.Of(hub.System, "falling back to summing the vectors");
         _federation.Brake.HoldAt(4, hospital: "paris");
         await _federation.StartHospitals();
 

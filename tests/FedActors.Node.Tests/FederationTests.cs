@@ -311,12 +311,12 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_hospital_notices_at_once_that_its_hub_went_and_calls_until_it_is_back()
     {
         var berlin = (await _federation.StartHospital("berlin")).System;
-        var attached = LogLine.Of(berlin, "is attached to its hub");
+        var attached = LogLine.Of(berlin, "berlin connected to the hub");
         await _federation.StartHub("");
         await attached;
 
-        var noticed = LogLine.Of(berlin, "berlin cannot reach its hub");
-        attached = LogLine.Of(berlin, "is attached to its hub");
+        var noticed = LogLine.Of(berlin, "berlin cannot reach the hub");
+        attached = LogLine.Of(berlin, "berlin connected to the hub");
         await _federation.StopAsync("hub");
         await noticed;
         await _federation.StartHub("");
@@ -328,7 +328,7 @@ public sealed class FederationTests : IAsyncDisposable
     public async Task A_hospital_leaves_a_hub_whose_key_was_replaced_and_does_not_return_to_it()
     {
         var (office, berlin) = (_federation.Office, (await _federation.StartHospital("berlin")).System);
-        var attached = LogLine.Of(berlin, "is attached to its hub");
+        var attached = LogLine.Of(berlin, "berlin connected to the hub");
         await _federation.StartHub("");
         await attached;
 

@@ -113,7 +113,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         hub.Links[0].Cut();
 
         // The old leader keeps committing rounds, but cannot finish the job.
-        var goesOn = LogLine.Of(hub.Nodes[0].System, "is committed");
+        var goesOn = LogLine.Of(hub.Nodes[0].System, "Committed aggregation");
         _federation.Brake.HoldAt(Rounds);
         await goesOn;
         // In production, the process exits when this task completes.
@@ -133,7 +133,7 @@ public sealed class HubClusterTests : IAsyncDisposable
     {
         using var server = Postgres.Start();
         await using var hub = await Begin(server, "stable-after = 1s, roles = [coordinator, aggregator]");
-        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, "its vectors are added here")).ToArray();
+        var opened = hub.Nodes[1..].Select(node => LogLine.Of(node.System, ": summing the vectors")).ToArray();
         foreach (var link in hub.Links)
             link.BytesPerSecond = 128_000;
         _federation.Brake.Release();
@@ -196,7 +196,7 @@ public sealed class HubClusterTests : IAsyncDisposable
         LogLine.Keep(await _federation.StartHospital(hospital, section), hospital, _said);
 
     private static Task CommittedByAnother(LinkedHub hub) =>
-        Task.WhenAny(hub.Nodes[1..].Select(node => LogLine.Of(node.System, "is committed"))).Unwrap();
+        Task.WhenAny(hub.Nodes[1..].Select(node => LogLine.Of(node.System, "Committed aggregation"))).Unwrap();
 
     private async Task EndsWithoutTheFirst(LinkedHub hub, Postgres server)
     {

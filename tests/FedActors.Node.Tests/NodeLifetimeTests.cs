@@ -45,7 +45,7 @@ public sealed class NodeLifetimeTests
             plan, TimeProvider.System, LoadedDatasets.Load, new LogListener(Count));
 
         for (var line = 0; line < 2000; line++)
-            node.System.Log.Warning("A message of the hub cannot be read: {Reason}", line);
+            node.System.Log.Warning("Could not read a message from the hub: {Reason}", line);
         node.System.Log.Warning("The flood is over");
 
         await end.Task.WaitAsync(Timeout);
@@ -53,7 +53,7 @@ public sealed class NodeLifetimeTests
 
         void Count(string line)
         {
-            if (line.Contains("cannot be read", StringComparison.Ordinal))
+            if (line.Contains("Could not read a message", StringComparison.Ordinal))
                 lines++;
             else if (line.Contains("The flood is over", StringComparison.Ordinal))
                 end.SetResult();
@@ -107,7 +107,7 @@ public sealed class NodeLifetimeTests
         while (await node.StandardError.ReadLineAsync() is { } line)
         {
             Assert.That(line, Does.Match(@"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} (info|warning) "));
-            if (line.Contains("The management endpoint listens", StringComparison.Ordinal))
+            if (line.Contains("The management endpoint is listening", StringComparison.Ordinal))
                 return;
         }
         Assert.Fail("The node ended before it listened.");

@@ -48,7 +48,7 @@ public sealed class OldDiskTests : StudyFixture
         Assert.That(await CheckAsync(paris), Does.Not.Contain("FA-8140"));
         await Federation.StopAsync("paris");
         await Federation.StartAsync(NodeOf("paris"));
-        WaitForReason("each job of this study waits");
+        WaitForReason("each job in this study needs");
         Decide("paris", "approve trial --job table");
         Assert.That(Run(Office.Researcher, "job watch table"), Is.EqualTo("0"));
         Assert.That(CountGaps(), Is.EqualTo(1));

@@ -262,7 +262,7 @@ public sealed class PeopleTests : IAsyncDisposable
         foreach (var member in (string[])["hub", "berlin"])
             new IdentityFolder(Office.IdentityOf(member)).Import(expired, "office");
         var berlin = await _federation.StartHospital("berlin");
-        var refusal = LogLine.Of(berlin.System, "keeps trying. FA-7200");
+        var refusal = LogLine.Of(berlin.System, "keep trying. FA-7200");
         var hub = await _federation.StartHub("");
         await refusal;
         Assert.That(string.Concat(await berlin.Health.CheckAsync(default)), Does.Contain("FA-7200"));

@@ -242,7 +242,7 @@ public sealed class HospitalMachine : StateMachine
             _loggedRefusals.Clear();
         // A hub that invents jobs must not fill the memory or the log.
         if (_studyLog.FindJob(message.Id.Job) is { } job && _loggedRefusals.Add((job.Name, refusal.Number)))
-            Effects.Info("{Hospital} declines job {Job}: {Reason}", Id, job.Name, refusal.Detail);
+            Effects.Info("{Hospital} declined job {Job}: {Reason}", Id, job.Name, refusal.Detail);
         Effects.Send(sender, refusal.ToMessage(message.Id, Id));
     }
 
@@ -278,7 +278,8 @@ public sealed class HospitalMachine : StateMachine
                 Leave(job, refusal);
             else if (HasOutdatedAuthorization(authorizer, job))
                 Leave(
-                    job, new RoundRefusal(DropReason.NeedsKeys, "The study has a new snapshot or other people here."));
+                    job, new RoundRefusal(DropReason.NeedsKeys,
+                        "The study's snapshot or researchers have changed at this hospital."));
             else
                 job.Reconsider();
         }
@@ -306,7 +307,7 @@ public sealed class HospitalMachine : StateMachine
             _jobs.Values.Where(job => !job.IsAfterJob && !wanted.Requests.Contains(job.Authorization.SignedJob.Hash));
         foreach (var job in ended.ToArray())
         {
-            Effects.Info("{Hospital} leaves job {Job}, because the hub has ended it", Id, job.Name);
+            Effects.Info("{Hospital} left job {Job} because the hub ended it", Id, job.Name);
             Leave(job);
         }
     }
@@ -324,7 +325,7 @@ public sealed class HospitalMachine : StateMachine
     // The actor stops after a failed write. Withdraw from all rounds, or the hub waits until its timeout.
     private void Abandon(string reason)
     {
-        Effects.Error("The journal of {Hospital} refused a write: {Reason}", Id, reason);
+        Effects.Error("{Hospital} could not write to its journal: {Reason}", Id, reason);
         foreach (var job in _jobs.Values)
             job.Withdraw(new RoundRefusal(DropReason.StateNotKept, "The hospital cannot write its journal."));
     }

@@ -82,7 +82,8 @@ internal sealed class RequestThrottle(HospitalStudies studies)
         catch (FaultException e) when (e.Faults[0].Number == StudyFaults.TooCostly)
         {
             var subject = job is null ? $"version {study.Plan.Version}" : $"job {job.Terms.Name}";
-            var what = $"This hospital refuses {subject} of study {study.Plan.Name} by {author}. {e.Faults[0].What}";
+            var what = $"This hospital refused {subject} of study {study.Plan.Name}, sent by {author}. "
+                + $"{e.Faults[0].What}";
             var refusal = new StudyEvent.RequestTooCostly(
                 studies.Clock.GetUtcNow(), request, author, UntrustedText.Sanitize(what), e.Faults[0].Fix);
             studies.StudyLog.Write(_ => refusal);
@@ -101,7 +102,7 @@ internal sealed class RequestThrottle(HospitalStudies studies)
                 "Too many requests from this person were too costly. Another researcher must send this one.");
         var now = studies.Clock.GetUtcNow();
         if (studyLog.Studies.Sum(study => study.SumUndecidedParsingCost(author, now)) >= MaxUndecided)
-            throw Postpone("Too many costly requests from this person are waiting for the data officer. This one "
-                + "follows when they are decided or retracted.");
+            throw Postpone("Too many costly requests from this person are waiting for the data officer. This one will "
+                + "be read once they have been decided or retracted.");
     }
 }

@@ -122,7 +122,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                 AnswerAgain(turn);
                 break;
             case StepExecutor.Computed trained:
-                Effects.Info("{Hospital} trained {RoundId}", hospital.Id, turn.Offer.Id);
+                Effects.Info("{Hospital} computed its update for {RoundId}", hospital.Id, turn.Offer.Id);
                 turn.Phase = Phase.Answered;
                 _lastUpdate = turn.Offer.Id;
                 Reservation = null;
@@ -143,7 +143,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                 break;
             // The fault names a path. It stays in the hospital's log.
             case StepExecutor.NotRecorded { Fault: var fault }:
-                Effects.Error("{Hospital} releases nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
+                Effects.Error("{Hospital} released nothing for {RoundId}: {Fault}", hospital.Id, turn.Offer.Id, fault);
                 Decline(turn, AggregationContext.DescribeStorage(fault.Number));
                 break;
             case StepExecutor.Failed { Fault: var fault }:
@@ -172,7 +172,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             Effects.Send(turn.Sender, refusal.ToMessage(turn.Offer.Id, hospital.Id));
         if (_task is { Request: IRoundMessage open })
             Effects.Send(_task.Context.Sender, refusal.ToMessage(open.Id, hospital.Id));
-        Effects.Info("{Hospital} leaves job {Job}: {Reason}", hospital.Id, Name, refusal.Detail);
+        Effects.Info("{Hospital} left job {Job}: {Reason}", hospital.Id, Name, refusal.Detail);
     }
 
     /// <summary>Ends the attempt, the executor and the party.</summary>
@@ -251,7 +251,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
             return;
         if (!IsAfterJob)
             Effects.Info(
-                "Job {Job} has ended or is paused. The last aggregation with an update from {Hospital}: {Round}",
+                "Job {Job} has ended or is paused. Last aggregation with an update from {Hospital}: {Round}",
                 Name, hospital.Id, _lastUpdate?.ToString() ?? "none since the job was offered");
         if (closed.IsFinal || !closed.IsPause)
             hospital.Compute(CreateTask(closed, Peer.Nobody));
@@ -305,7 +305,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         _turn = turn;
         var run = turn.Round.Run;
         if (_logged.Add("offered"))
-            Effects.Info("Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}",
+            Effects.Info("Job {Job} was offered to {Hospital}: {Work}, noise: {Noise}",
                 Name, hospital.Id, run.Limits.Method
                     ?? run.Context.Settings.Analysis, EnumText.Of(run.Context.Privacy.Mode));
         if (StepRules.Check(turn.Round, hospital.Site) is { } refusal)
@@ -318,7 +318,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
     {
         turn.Phase = turn.MustAsk ? Phase.Checking : Phase.Training;
         if (!turn.MustAsk && _logged.Add("accepted"))
-            Effects.Info("{Hospital} takes part in job {Job}", hospital.Id, Name);
+            Effects.Info("{Hospital} is taking part in job {Job}", hospital.Id, Name);
         turn.Task = new StepExecutor.RunStep(turn.Offer, turn.Round, authorization, turn.CancellationToken)
         {
             IsDryRun = turn.MustAsk,
@@ -366,7 +366,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
         }
 
         Decline(turn, RoundRefusal.Of(DropReason.BudgetReserved, PrivacyFaults.BudgetExhausted,
-            "The rest of the privacy budget is kept for another job that is about to begin."));
+            "The rest of the privacy budget is reserved for another job that is about to begin."));
         return false;
     }
 
@@ -379,7 +379,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
     {
         // Reasons differ by their number. The text after the number may change with every attempt.
         if (_logged.Add($"{refusal.Reason} {refusal.Number}"))
-            Effects.Info("{Hospital} declines job {Job}, starting at {RoundId}: {Reason}",
+            Effects.Info("{Hospital} declined job {Job} from {RoundId} onwards: {Reason}",
                 hospital.Id, Name, turn.Offer.Id, refusal.Detail);
         StopWork(turn);
         turn.Phase = Phase.Declined;

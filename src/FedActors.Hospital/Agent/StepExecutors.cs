@@ -35,7 +35,8 @@ internal sealed class StepExecutors(HospitalId hospital, int programsAtOnce, Rea
         if (!_waiting.Contains(turn) || !turn.IsProgram)
             return;
         if (ListPrograms().FirstOrDefault(other => other.Job != turn.Job) is { } running)
-            effects.Info("{Hospital} trains {RoundId} after {Other}. node.hospital.programs-at-once is {Limit}",
+            effects.Info("{Hospital} queued {RoundId} behind {Other}, because "
+                + "node.hospital.programs-at-once is {Limit}",
                 hospital, task.Offer.Id, running.Task.Offer.Id, programsAtOnce);
         turn.IsAnnounced = true;
         effects.Repeat(new ReminderDue(turn.Job), task.Round.Run.Context.Participation.Deadline / RemindersPerDeadline);

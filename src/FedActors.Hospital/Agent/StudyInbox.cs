@@ -71,7 +71,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                     projectedLog = projectedLog.Apply(authorizer.CreateBegunEvent(job, plan: default));
                 else
                     answer = new RequestVerdict(request, Verdict.Pending,
-                        "The rest of the study's budget or allowance is kept for an earlier job.",
+                        "The rest of the study's budget or allowance is reserved for an earlier job.",
                         JobFaults.ApprovalPending);
             }
             if (studyLog.FindStudy(request) is { } study && study.Newest.Hash == request && studyLog.Damage is null)
@@ -156,8 +156,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             || !TryMarkLogged(answer))
             return;
         var study = studyLog.GetStudy(job).Plan.Name;
-        log(new Effect.Log(Severity.Warning, "Job {Job} of {Person} waits: {Reason} Run 'fedactors study show {Study} "
-            + "--config NODE.conf'", [job.Name, job.Signed.Author, answer, study]));
+        log(new Effect.Log(Severity.Warning, "Job {Job}, submitted by {Person}, is waiting: {Reason} "
+            + "Run 'fedactors study show {Study} --config NODE.conf'", [job.Name, job.Signed.Author, answer, study]));
     }
 
     private bool TryMarkLogged(RequestVerdict answer) =>
@@ -181,7 +181,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         {
             var answer = CreateVerdict(request, e.Faults[0]);
             if (TryMarkLogged(answer))
-                log(new Effect.Log(Severity.Warning, "A request from the hub ({Request}) is not kept: {Fault}",
+                log(new Effect.Log(Severity.Warning, "Discarded a request from the hub ({Request}): {Fault}",
                     [UntrustedText.Sanitize(subject), UntrustedText.Sanitize($"{e.Faults[0]}")]));
             return new Answered(site.Hospital, Number: 0, [answer]);
         }
@@ -200,8 +200,8 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 [signed.Plan.Version, name, accessFault.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)
             log(new Effect.Log(Severity.Warning,
-                LogEvents.Approval + " Study {Study} of {Person} is waiting for the data officer. Run 'fedactors study "
-                + "show {Again} --config NODE.conf'", [name, signed.Author, name]));
+                LogEvents.Approval + " Study '{Study}', proposed by {Person}, is waiting for the data officer. "
+                    + "Run 'fedactors study show {Again} --config NODE.conf'", [name, signed.Author, name]));
         else
             log(new Effect.Log(
                 Severity.Info, "Version {Version} of study {Study} needs no decision", [signed.Plan.Version, name]));
@@ -299,7 +299,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 
     private static FaultException CreateSignatureException() => CreateException(JobFaults.SignerUnknown,
         "No researcher in this hospital's members file has signed the request.",
-        "If this continues, the hub may have altered it. Tell the federation's office.");
+        "If this persists, the hub may have altered it. Tell the federation's office.");
 
     private static FaultException CreateException(FaultNumber number, string what, string fix) =>
         new(new Fault(number, what, "", fix));

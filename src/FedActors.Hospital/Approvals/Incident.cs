@@ -15,7 +15,7 @@ namespace FedActors.Hospital.Approvals;
 public sealed record Incident(int Number, ImmutableList<StudyEvent.ReadingFailed> Failures)
 {
     private const string RiskOfSteering =
-        "Another hospital of the study can manipulate a fit to read individual patients' rows from the sums. Your node "
+        "Another hospital in the study can manipulate a fit to read individual patients' rows from the sums. Your node "
         + "sent random numbers instead of its sums. The job continues, and a partner can try again more carefully. The "
         + "cause can also be harmless: one of your columns may use a different unit or coding from that at the other "
         + "hospitals, or the search may have overshot. Ask their officers whether they have this incident too. If you "

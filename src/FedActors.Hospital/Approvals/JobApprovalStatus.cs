@@ -121,7 +121,8 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         if (ExplainWhyNotExploring(plan) is { } reason)
             return $"The job has no noise and is not planned, so it needs a decision or an amendment.{reason}";
         if (study.Approval!.StopsExploring && version == study.Signed)
-            return "This hospital has renewed its snapshot. Exploring waits until its data officer allows it again.";
+            return "This hospital has renewed its snapshot. Exploratory jobs must wait until its data officer allows "
+                + "them again.";
         return study.CountExplored() < plan.Explore.Jobs
             ? null
             : $"The job needs a decision or an amendment. The study has used all {plan.Explore.Jobs} of its "
@@ -145,15 +146,17 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         if (plan.Explore.Jobs == 0)
             return "";
         if (_job.RunsScript)
-            return " Exploring does not cover scripts.";
+            return " Exploratory jobs cannot run scripts.";
         if (_job.Limits.CanHoldRows)
-            return " Exploring does not cover training by gradient steps.";
+            return " Exploratory jobs cannot train by gradient steps.";
         if (!_job.NeedsAll)
-            return " Exploring does not cover sums that may lack a hospital.";
+            return " Exploratory jobs must include every hospital in every sum.";
         if (_job.Limits.ShowsHospitals && !plan.ListsHospital())
-            return " It shows figures of single hospitals, and the study's columns do not list hospital.";
+            return " It shows per-hospital figures, and the study's columns do not include 'hospital'.";
         var analysis = _job.Context.Settings.Analysis;
-        return plan.Explore.Analyses.Contains(analysis) ? null : $" The study does not explore with {analysis}.";
+        return plan.Explore.Analyses.Contains(analysis)
+            ? null
+            : $" The study's exploratory jobs do not include {analysis}.";
     }
 
     private IEnumerable<StudyJob> ListPlanned(SignedStudy version) => reader.ReadPlanned(version).Known

@@ -138,7 +138,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         {
             Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys =>
                 new RequestVerdict(hash, Verdict.Pending,
-                $"The study is waiting for the data officer because of a new key of {FormatKeyOwners(keys)}.",
+                $"The study is waiting for the data officer because of a new key for {FormatKeyOwners(keys)}.",
                 JobFaults.ApprovalPending),
             Verdict.Approved => new RequestVerdict(hash, verdict),
             Verdict.Pending when study.Decisions.LastOrDefault() is StudyEvent.Restored =>
@@ -212,12 +212,14 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     private RequestVerdict? EvaluateRestore(JobEntry job, StudyEntry study)
     {
         if (job.IsInBackup)
-            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce, "The job is done. Give a new job another name.");
+            return CreateRefusedVerdict(job, StudyFaults.JobRunsOnce,
+                "The job has already finished. Give the new job a different name.");
         if (studyLog.FindReconciliationFault(site.LedgerReconciledAt) is { } unreconciled)
             return CreatePendingVerdict(job, unreconciled.Number, unreconciled.What);
         if (study.NeedsNewApproval(job))
             return CreatePendingVerdict(job, JobFaults.ApprovalPending,
-                $"This hospital {studyLog.Restore!.Describe()}, so each job of this study waits for the data officer.");
+                $"This hospital {studyLog.Restore!.Describe()}, so each job in this study needs the data officer's "
+                    + "approval.");
         return null;
     }
 
@@ -256,7 +258,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             return null;
         if (status.AwaitsAmendment)
             return CreatePendingVerdict(job, JobFaults.ApprovalPending,
-                $"The job waits until the data officer has approved version {study.Newest.Plan.Version} of the study.");
+                $"The job will wait until the data officer has approved version {study.Newest.Plan.Version} of "
+                    + "the study.");
         if (excess is not null)
             return CreateRefusedVerdict(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
         if (!fitsBudget)

@@ -18,7 +18,7 @@ public sealed record PrivacyScope(string Scope, Digest Ledger)
     public Fault? FindChange(PrivacyLedger ledger) => Identify(ledger) == this ? null : new Fault(
         HospitalFaults.ScopeChanged,
         $"The ledger of '{ledger.Scope}' is not the one that this node has used for '{Scope}', so no job with "
-            + "differential privacy runs.",
+            + "differential privacy can run.",
         "node.hospital.privacy.ledger",
         "Restore the previous ledger. If these really are different patients, the data officer records this with "
             + "'fedactors privacy new-population'.");

@@ -219,7 +219,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     internal StudyEntry Approve(StudyEvent.StudyApproved approval) => (this with
     {
         Signed = Versions.Find(version => version.Study.Plan.Version == approval.Version)?.Study
-            ?? throw new InvalidOperationException("The approval names an unknown version."),
+            ?? throw new InvalidOperationException("The approval refers to an unknown version."),
         Decisions = Decisions.Add(approval),
         Snapshots = Snapshots.Add(approval.Snapshot),
         Keys = approval.Keys,

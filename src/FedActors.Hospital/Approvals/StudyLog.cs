@@ -91,8 +91,8 @@ public sealed record StudyLog
             is not StudyEvent.StudyRefused).Select(study => study.Plan.Name).ToList();
         var names = left.Count == 0 ? "" : $" The hospital had refused or left: {string.Join(", ", left)}.";
         return new Fault(HospitalFaults.OldCopy,
-            $"This node has started from an old copy of its disk, so no earlier approval counts. {loss.Describe()}"
-                + names,
+            "This node has started from an old copy of its disk, so earlier approvals are no longer valid. "
+                + loss.Describe() + names,
             "node.data",
             "Restore the current policy and opt-out list. The data officer then approves or leaves each study again. "
                 + "See 'After restoring a virtual machine' in docs/deploy/backup.md.");

@@ -165,7 +165,7 @@ internal sealed class ConnectionMachine(
     {
         if (_leader is null || _leader.Key.Equals(roster().Coordinator))
             return false;
-        Effects.Warn("The members file has a new key of the hub. {Hospital} ends its session", hospital);
+        Effects.Warn("The members file lists a new key for the hub, so {Hospital} is ending its session", hospital);
         _leader = null;
         ResetInbox();
         Connect();
@@ -206,7 +206,7 @@ internal sealed class ConnectionMachine(
         if (HintsAtNewerMembers(fetched.Waiting.Reply))
             _nextFetch = Now + FetchInterval;
         if (fetched is { Failure: { } failure, Waiting.Reply: SessionProtocol.WithMembers })
-            Effects.Warn("The hub's members file cannot be used: {Reason}", failure);
+            Effects.Warn("Could not use the hub's members file: {Reason}", failure);
         OnAnswered(fetched.Waiting);
     }
 
@@ -247,14 +247,14 @@ internal sealed class ConnectionMachine(
             case (_, SessionProtocol.Broken) when _openPoll is null:
                 Retry(NewSession(), new Fault(
                     InfrastructureFaults.HubUnreachable, "The hub does not accept this hospital's new session.", "",
-                    "If this continues, the hub probably has a different key for this hospital. Ask the federation's "
+                    "If this persists, the hub probably has a different key for this hospital. Ask the federation's "
                         + "office."));
                 break;
             case (_, SessionProtocol.Broken):
                 Reconnect();
                 break;
             default:
-                Effects.Warn("The hub's answer does not match the question: {Answer}", answered.Reply.GetType().Name);
+                Effects.Warn("The hub's response did not match the request: {Answer}", answered.Reply.GetType().Name);
                 ScheduleRetry(answered.Question);
                 break;
         }
@@ -267,7 +267,7 @@ internal sealed class ConnectionMachine(
         Post();
         if (_openPoll is null)
         {
-            Effects.Info("{Hospital} is attached to its hub", hospital);
+            Effects.Info("{Hospital} connected to the hub", hospital);
             PollForMessages();
         }
         RecordSuccess();
@@ -305,7 +305,7 @@ internal sealed class ConnectionMachine(
             Effects.Add(new MarkHeard(Now));
         }
         if (_loggedFault is not null)
-            Effects.Info("{Hospital} is connected to its hub again", hospital);
+            Effects.Info("{Hospital} reconnected to the hub", hospital);
         _retryDelay = MinRetryDelay;
         _loggedFault = null;
     }
@@ -349,7 +349,7 @@ internal sealed class ConnectionMachine(
         if (_loggedFault is var (last, at) && last.Number == fault.Number
             && (fault.Number != InfrastructureFaults.HubUnreachable || last.Fix == fault.Fix || Now - at < LogInterval))
             return;
-        Effects.Warn("{Hospital} cannot reach its hub, and keeps trying. {Fault}", hospital, fault);
+        Effects.Warn("{Hospital} cannot reach the hub and will keep trying. {Fault}", hospital, fault);
         _loggedFault = new LoggedFault(fault, Now);
     }
 
@@ -357,7 +357,7 @@ internal sealed class ConnectionMachine(
     {
         if (challenge.Hospital != hospital || challenge.Nonce != _hello!.Nonce
             || !roster().Coordinator.Verify(challenge.ComputeHash(), challenge.Signature))
-            return new Fault(HospitalFaults.HubNotGenuine, "The answer does not have the hub's signature.", "",
+            return new Fault(HospitalFaults.HubNotGenuine, "The response was not signed by the hub.", "",
                 "Check that the hub and this hospital have joined the same federation.");
         _hubTime = challenge.At is { } at ? new HubTime(at, uptime) : null;
         // A clock that is far ahead also makes the members file look expired.
@@ -365,7 +365,7 @@ internal sealed class ConnectionMachine(
             return fault;
         if (challenge.Term < _leader?.Term)
             return new Fault(JobFaults.HubNotReady,
-                $"The node that answers led the hub before another node did: term {challenge.Term}, "
+                $"The responding node is a former leader of the hub: term {challenge.Term}, "
                     + $"now {_leader.Term}.",
                 "", "No action is needed. That node will notice that it is no longer the leader.");
         return null;
@@ -440,13 +440,13 @@ internal sealed class ConnectionMachine(
                 if (WireSerializer.TryRead(whole.Manifest, whole.Bytes, out var message, out var reason))
                     Effects.Send(Inbox, new InboxMessage(whole.Conversation, message, whole.Bytes.Length));
                 else
-                    Effects.Warn("A message from the hub cannot be read: {Reason}", UntrustedText.Sanitize(reason));
+                    Effects.Warn("Could not read a message from the hub: {Reason}", UntrustedText.Sanitize(reason));
                 return true;
             case SessionStep.SessionRefused refused:
-                Effects.Warn("A message in the name of the hub is refused: {Reason}", refused.Reason);
+                Effects.Warn("Rejected a message claiming to be from the hub: {Reason}", refused.Reason);
                 return false;
             case SessionStep.SessionBroken broken:
-                Effects.Warn("{Hospital} starts a new session with its hub: {Reason}", hospital, broken.Reason);
+                Effects.Warn("{Hospital} is starting a new session with the hub: {Reason}", hospital, broken.Reason);
                 return false;
             case SessionStep.NoMessage:
                 return true;

@@ -243,7 +243,7 @@ public sealed class HubClient : IHubClient
             && long.TryParse(values.Single(), CultureInfo.InvariantCulture, out var offset) && offset >= 0
             && offset <= fileLength)
             return offset;
-        throw CreateBadResponseException(hub, "The hub does not say which byte it expects.");
+        throw CreateBadResponseException(hub, "The hub did not say which byte it expects.");
     }
 
     private async Task<IWireMessage> PostAsync(LeaderCall call, SessionProtocol.ISessionQuestion question)
@@ -280,14 +280,14 @@ public sealed class HubClient : IHubClient
             HttpStatusCode.InternalServerError => new HubException(new Fault(InfrastructureFaults.EndpointFailed,
                 "An unexpected error occurred at the hub (HTTP status 500).", $"{hub}",
                 "The hospital will retry. If the error persists, ask the hub's operator to read the hub's log.")),
-            var status => CreateBadResponseException(hub, $"The answer has the status {(int)status}."),
+            var status => CreateBadResponseException(hub, $"The hub responded with HTTP status {(int)status}."),
         };
     }
 
     private HubException CreateNoLeaderException() => new(new Fault(JobFaults.HubNotReady,
-        "No node that answers leads the hub.", string.Join(", ", _hubs),
-        "A new leader needs a moment. If the error persists, check that this machine can reach each of the hub's "
-            + "nodes, and ask the hub's operator."));
+        "None of the reachable nodes is the hub's leader.", string.Join(", ", _hubs),
+        "Electing a new leader takes a moment. If the error persists, check that this machine can reach each of "
+            + "the hub's nodes, and ask the hub's operator."));
 
     private bool ValidateHubCertificate(X509Certificate2? certificate)
     {
@@ -310,7 +310,7 @@ public sealed class HubClient : IHubClient
                     ? fault.Fix
                     : "The hospital fetches a newer file automatically. A hub with a new key must restart.");
         return new Fault(HospitalFaults.HubNotGenuine,
-            $"Another server answers in place of the hub: its certificate is from '{certificate?.Issuer}'.", "",
+            $"Another server responded instead of the hub: its certificate is from '{certificate?.Issuer}'.", "",
             "If a proxy or firewall decrypts TLS, ask its administrator to exempt this address. "
                 + "The connection needs certificates on both sides, so it cannot pass such a device.");
     }
@@ -349,8 +349,8 @@ public sealed class HubClient : IHubClient
                         $"The proxy {GetProxyAuthority(hub)} requires a login, or rejected the one provided.",
                         "Set node.hospital.proxy.user and password-file.", isFinal: true),
                     var status => CreateException(InfrastructureFaults.HubUnreachable,
-                        $"The proxy {GetProxyAuthority(hub)} does not connect to the hub."
-                            + (status is not null ? $" Its answer has the status {status}." : ""),
+                        $"The proxy {GetProxyAuthority(hub)} could not connect to the hub."
+                            + (status is not null ? $" It responded with HTTP status {status}." : ""),
                         "Check that the hub is running, and ask the proxy's administrator to allow this address.",
                         isFinal: status == 403),
                 },
@@ -362,7 +362,7 @@ public sealed class HubClient : IHubClient
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,
             } http when GetProxyAuthority(hub) is { } proxy =>
                 CreateException(
-                    InfrastructureFaults.HubUnreachable, $"The proxy {proxy} does not answer: {DescribeCause(http)}.",
+                    InfrastructureFaults.HubUnreachable, $"The proxy {proxy} is not responding: {DescribeCause(http)}.",
                     $"Check {_proxy.Setting}, and that the proxy is running."),
             HttpRequestException { HttpRequestError: HttpRequestError.NameResolutionError } =>
                 CreateException(
@@ -374,7 +374,7 @@ public sealed class HubClient : IHubClient
                     "If the error persists, the hub is refusing this hospital's certificate, for example because it is "
                         + "revoked. Ask the federation's office."),
             HttpRequestException http => CreateException(InfrastructureFaults.HubUnreachable,
-                $"The hub does not answer: {DescribeCause(http)}.",
+                $"The hub is not responding: {DescribeCause(http)}.",
                 $"Check that the hub is running and that {firewall}. {IfMoved}"),
             OperationCanceledException =>
                 CreateException(InfrastructureFaults.HubUnreachable, "The hub did not respond in time.",

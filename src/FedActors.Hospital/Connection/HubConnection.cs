@@ -102,7 +102,7 @@ public sealed class HubConnection(HubConnection.ConnectionSettings settings, IAc
     {
         if (failure is HubException known)
             return new(known.Fault, known.WasCut);
-        var what = $"The hub does not answer: {failure.Message.TrimEnd('.')}.";
+        var what = $"The hub is not responding: {failure.Message.TrimEnd('.')}.";
         return new(new Fault(InfrastructureFaults.HubUnreachable, what, "", "Wait."), WasCut: false);
     }
 

@@ -66,5 +66,5 @@ public sealed class HubConnectivity(string folder)
 
     private Fault Explain(string what) => _problem is { } cause
         ? cause with { What = $"{what} {cause.What}" }
-        : new Fault(InfrastructureFaults.HubUnreachable, what, "", "The node keeps trying. Read its log.");
+        : new Fault(InfrastructureFaults.HubUnreachable, what, "", "The node will keep trying. Read its log.");
 }

@@ -70,11 +70,11 @@ internal sealed class HubInbox : ReceiveActor
     {
         // Answers and the log repeat the job's name.
         if (incoming.Message is IRoundMessage { Id.Job: var job } && !HospitalId.IsPlain(job))
-            _log.Warning("A message of the hub names no valid job");
+            _log.Warning("Received a message from the hub without a valid job name");
         else if (_backlog.TryAdd(incoming.Bytes))
             Route(incoming);
         else
-            _log.Warning("A message from the hub was dropped because too many earlier ones are still queued");
+            _log.Warning("Dropped a message from the hub because too many earlier ones are still queued");
         if (_backlog.TakeReceipt() is { } receipt)
             _agent.Tell(receipt);
     }
@@ -149,14 +149,15 @@ internal sealed class HubInbox : ReceiveActor
         var payload = transfer.Message.GetPayload();
         var bytes = payload.Bytes.AsMemory();
         var copy = new byte[ChunkChecksums.ChunkBytes];
-        var progress = LogProgress($"Uploading a file of {transfer.Message.Id}");
+        var progress = LogProgress($"Uploading a file for {transfer.Message.Id}");
         try
         {
             await _settings.Hub.SendAsync(transfer.File, bytes.Length, ReadPiece, transfer.Stop.Token);
         }
         catch (HubException problem)
         {
-            _log.Warning("A file of {RoundId} did not reach the hub: {Fault}", transfer.Message.Id, problem.Fault);
+            _log.Warning("Could not upload a file for {RoundId} to the hub: {Fault}",
+                transfer.Message.Id, problem.Fault);
         }
 
         ByteString ReadPiece(long offset)
@@ -189,7 +190,7 @@ internal sealed class HubInbox : ReceiveActor
         if (!_downloads.ContainsKey(job) && _downloads.Count >= HospitalMachine.MaxJobs)
             return;
         _downloads[job] = transfer;
-        var progress = LogProgress($"Downloading a file of {transfer.Message.Id}");
+        var progress = LogProgress($"Downloading a file for {transfer.Message.Id}");
         var file = new Download(transfer.File, transfer.Length) { Progress = progress, Buffers = transfer.Buffers };
         var isSum = transfer.Message is RoundProtocol.Sums;
         Task.Run(() => DownloadAsync(file, isSum, transfer.Stop.Token)).PipeTo(Self,
@@ -224,9 +225,9 @@ internal sealed class HubInbox : ReceiveActor
     private void LogFailure(RoundId id, Exception failure)
     {
         if (failure is HubException { Fault.Number: var number } && number == HospitalFaults.FileNotOffered)
-            _log.Info("The hub no longer offers the file of {RoundId}", id);
+            _log.Info("The hub no longer offers the file for {RoundId}", id);
         else
-            _log.Error("A file of the hub cannot be fetched: {Reason}", failure.Message);
+            _log.Error("Could not download a file from the hub: {Reason}", failure.Message);
     }
 
     private void CloseDownloads(RoundId next)

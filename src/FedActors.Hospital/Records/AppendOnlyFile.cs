@@ -178,7 +178,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
                 throw new InvalidDataException($"Entry {head.Entries + 1} was changed, removed or moved.");
             head = line.Head;
             if (head.Entries == storedHead.Entries && head != storedHead)
-                throw new InvalidDataException($"Entry {head.Entries} is not the entry that the head names.");
+                throw new InvalidDataException($"Entry {head.Entries} is not the entry that the head refers to.");
             visit(line);
         }
         if (head.Entries < storedHead.Entries)

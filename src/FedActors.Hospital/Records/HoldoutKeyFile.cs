@@ -27,7 +27,7 @@ public static class HoldoutKeyFile
     public static void Write(string path, byte[] key)
     {
         if (File.Exists(path))
-            throw new IOException("The file already holds a key.");
+            throw new IOException("The file already contains a key.");
         var line = Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key) + "\n");
         PrivateFile.WriteAllBytes(path, line, isFlushed: true, overwrite: false);
         FolderFlush.FlushParent(path);
@@ -50,6 +50,6 @@ public static class HoldoutKeyFile
                 path, "Check that the user that runs the node can read the file."));
         }
         throw new FaultException(new Fault(HospitalFaults.HoldoutKeyMissing,
-            "The file does not hold a holdout key.", path, "Restore the file from the backup of the ledger."));
+            "The file does not contain a holdout key.", path, "Restore the file from the backup of the ledger."));
     }
 }

@@ -115,7 +115,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new FaultException(new Fault(HospitalFaults.JobFilesUnusable,
-                $"The files of a job cannot be used: {e.Message.TrimEnd('.')}.", folder,
+                $"A job's files cannot be used: {e.Message.TrimEnd('.')}.", folder,
                 "Free up disk space, and check that this user can access the node's data folder."));
         }
         finally

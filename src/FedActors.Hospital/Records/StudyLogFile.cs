@@ -156,7 +156,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         catch (UnauthorizedAccessException)
         {
             return CreateFault(
-                "This user may not read it.", $"Give the node's user all of its data: chown -R USER {_data}");
+                "This user may not read it.", $"Make the node's user the owner of all its data: chown -R USER {_data}");
         }
         catch (InvalidDataException e)
         {

@@ -56,7 +56,7 @@ public sealed record AggregationContext(
         }
         catch (FaultException e)
         {
-            Effects.Error("{Hospital} releases nothing for job {Job}: {Fault}", Hospital, JobName, e.Faults[0]);
+            Effects.Error("{Hospital} cannot release anything for job {Job}: {Fault}", Hospital, JobName, e.Faults[0]);
             throw new RoundRefusedException(DescribeStorage(e.Faults[0].Number));
         }
     }

@@ -266,7 +266,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
         var draw = samplesHospitals ? step.Iteration : 0;
         if (offer.Draw != draw)
             throw new RoundRefusedException(
-                new RoundRefusal(DropReason.OtherDraw, "The step needs other hospitals.") { Subject = draw });
+                new RoundRefusal(DropReason.OtherDraw, "The step needs different hospitals.") { Subject = draw });
         var last = _replay.ReadLastRelease(context);
         protection.RequireValidOffer(offer, round, last, context);
         if (last.Round == offer.Id.Round && ShouldCacheUpdate(context))
@@ -361,7 +361,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
         var id = question.Message.Id;
         var isRoutine = refusal.Reason is DropReason.Done or DropReason.OtherDraw or DropReason.NeedsKeys;
         if (!isRoutine && _loggedFaults.Add(refusal.Number))
-            context.Effects.Warn("{Hospital} leaves {RoundId} out: {Reason}", context.Hospital, id, refusal.Detail);
+            context.Effects.Warn("{Hospital} skipped {RoundId}: {Reason}", context.Hospital, id, refusal.Detail);
         context.Effects.Send(question.Sender, refusal.ToMessage(id, context.Hospital));
     }
 

@@ -257,7 +257,8 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         _lastRelease = ReadLastRelease(context).After(entry);
         if (_rejections++ < MaxRejections)
         {
-            context.Effects.Error("{Hospital} rejects the sum of {RoundId}. {Note}", context.Hospital, id, entry.Note);
+            context.Effects.Error("{Hospital} rejected the sum for {RoundId}. {Note}",
+                context.Hospital, id, entry.Note);
             context.UseDisk(() => context.Site.ReleaseRecord?.Append(entry));
         }
 

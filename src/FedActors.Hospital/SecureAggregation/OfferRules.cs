@@ -31,7 +31,7 @@ internal static class OfferRules
             return Weak("The aggregation has more participants than the job invites.");
         if (round.Overflows())
             return RoundRefusal.Of(
-                DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could wrap.");
+                DropReason.Refused, SumFaults.SecaggOverflow, "The sum of these vectors could overflow.");
         // With differential privacy, each attempt has a new vector and a new charge.
         return job.Outline.HasNoise ? null : CheckState(offer, round, last);
     }
@@ -57,7 +57,7 @@ internal static class OfferRules
         if (last.Round != offer.Id.Round || last.State is null || last.State == $"{round.State.Hash}")
             return null;
         return RoundRefusal.Of(DropReason.Refused, SumFaults.SecaggPlanMismatch,
-            "The hospital has answered this aggregation for another state.");
+            "The hospital has already answered this aggregation from a different state.");
     }
 
     private static RoundRefusal Weak(string what) =>

@@ -118,7 +118,8 @@ internal static class ResultSigner
 
     private static RoundRefusedException CreateBadResultException() =>
         new(DropReason.Withdrew, SumFaults.SecaggMalformed,
-        "The offered result cannot be opened, or belongs to other sums than this hospital has folded.");
+        "The offered result cannot be opened, or is based on different sums from those that this hospital has "
+            + "processed.");
 
     private static StoredResult LiftHold(
         StoredResult stored, ReleaseRule rule, ImmutableArray<SealedVerdict> verdicts, SecretKey key,
@@ -148,7 +149,8 @@ internal static class ResultSigner
         if (context.SignedJob.Outline.HasNoise)
             return null;
         throw new RoundRefusedException(
-            DropReason.NotApproved, StudyFaults.JobRunsOnce, "The hospital has signed another result of this job.");
+            DropReason.NotApproved, StudyFaults.JobRunsOnce, "The hospital has already signed a different result for "
+                + "this job.");
     }
 
     // Writes the result to disk before answering, so that the hospital cannot sign another result after a crash.
@@ -166,7 +168,7 @@ internal static class ResultSigner
             context.JobName, JobFileKind.Model, hasModel ? history.State.Weights.ToBytes().AsMemory() : default);
         (result with { Answers = [answer.ToBytes()] }).Write(context.JobName, context);
         context.Site.StoreResult(context.JobName, outcome);
-        context.Effects.Info("{Hospital} signed for job {Job} that it {Verdict}. Disclosure log: link {Link}",
+        context.Effects.Info("{Hospital} signed its statement for job {Job}: it {Verdict}. Disclosure log link: {Link}",
             context.Hospital, context.JobName, ResultAnswer.Describe(answer.Verdict), answer.Link);
         return answer;
     }

@@ -108,7 +108,8 @@ public sealed class IncidentRecorder(
         catch (FaultException e)
         {
             log(new Effect.Log(
-                Severity.Error, "No job with differential privacy runs until this is fixed: {Fault}", [e.Faults[0]]));
+                Severity.Error, "No job with differential privacy can run until this is fixed: {Fault}",
+                    [e.Faults[0]]));
         }
     }
 
@@ -152,8 +153,8 @@ public sealed class IncidentRecorder(
         if (studyLog.Read().Incidents.All.Find(incident => incident.Failures.Contains(failure)) is { } raised)
             log(new Effect.Log(Severity.Error, "{Fault}", [raised.ToFault()]));
         else
-            log(new Effect.Log(Severity.Warning, "{Failure} {Count} such interruptions of one study stop all jobs with "
-                + "differential privacy", [failure.Describe(), IncidentLog.InterruptionsPerIncident]));
+            log(new Effect.Log(Severity.Warning, "{Failure} {Count} such interruptions in one study will stop all "
+                + "jobs with differential privacy", [failure.Describe(), IncidentLog.InterruptionsPerIncident]));
     }
 
     private ImmutableArray<ReadOnlyMemory<byte>> EncodeMarker(RoundId id) =>

@@ -132,7 +132,8 @@ public sealed class RollbackDetector(
         {
             if (_problem?.Number != e.Faults[0].Number)
                 log(new Effect.Log(Severity.Error,
-                    "Nothing leaves until the records can be compared with their witnesses: {Fault}", [e.Faults[0]]));
+                    "Nothing can leave this hospital until the records can be compared with their witnesses: {Fault}",
+                        [e.Faults[0]]));
             _problem = e.Faults[0];
             throw;
         }

@@ -379,20 +379,21 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         // The fault itself can quote a value of a patient.
         if (cause is FaultException known)
-            Log(Severity.Error, "{Number}: the training of {Hospital} for {RoundId} failed",
+            Log(Severity.Error, "{Number}: training at {Hospital} for {RoundId} failed",
                 known.Faults[0].Code, site.Hospital, id);
         else if (cause is not null)
-            Log(Severity.Error, "{Number}: an exception ended the training of {Hospital} for {RoundId}: {Place}",
+            Log(Severity.Error, "{Number}: an exception stopped training at {Hospital} for {RoundId}: {Place}",
                 InternalFaults.Unexpected.Code(), site.Hospital, id, UnexpectedError.Locate(cause));
         else if (IsVerbose)
             Log(Severity.Info,
-                "{Number}: the training of {Hospital} for {RoundId} produced NaN or infinity. Check its inputs' units",
+                "{Number}: training at {Hospital} for {RoundId} produced NaN or infinity. Check the units of "
+                    + "its inputs",
                 JobFaults.NotFinite.Code(), site.Hospital, id);
     }
 
     private void ReportSteering(RoundId id)
     {
-        Log(Severity.Warning, "{Number}: {Hospital} withholds its sums for {RoundId}, because its patients contradict "
+        Log(Severity.Warning, "{Number}: {Hospital} withheld its sums for {RoundId}, because its patients contradict "
             + "the coefficients of the fit", HospitalFaults.FitSteered.Code(), site.Hospital, id);
         site.Incidents?.ReportManipulatedFit(id);
     }
@@ -401,21 +402,21 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         var place = UnexpectedError.Locate(failure);
         if (_loggedNotes.Add(place))
-            Log(Severity.Warning, "Some patients of {Hospital} add nothing to {RoundId}, because their computation "
-                + "failed: {Place}", site.Hospital, id, place);
+            Log(Severity.Warning, "Some patients at {Hospital} contributed nothing to {RoundId}, because their "
+                + "computation failed: {Place}", site.Hospital, id, place);
     }
 
     private void LogShortened(RoundId id, string tensor) => Log(Severity.Warning,
-        "{Number}: {Hospital} shortened its update for {RoundId}, because the tensor '{Tensor}' exceeded "
-            + "job.secure-aggregation.range. The job has noise, so the researcher does not get this warning",
+        "{Number}: {Hospital} scaled down its update for {RoundId}, because the tensor '{Tensor}' exceeded "
+            + "job.secure-aggregation.range. The job has noise, so the researcher will not see this warning",
         JobFaults.UpdatesShortened.Code(), site.Hospital, id, UntrustedText.Sanitize(tensor));
 
     private void LogCharge(RoundOffer offer, PrivacyLedger ledger)
     {
         var limit = ReadPrivacy()!.Policy.Lifetime;
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);
-        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. {Left} of {Releases} parts of this "
-            + "job's budget are left. All jobs together have spent epsilon {Spent} of {Limit}",
+        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. Releases left in this job's budget: "
+            + "{Left} of {Releases}. Epsilon spent by all jobs: {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.RemainingReleases, grant.Terms.Releases,
             NumberText.RoundUp(ledger.Spent.Epsilon, 4),
             NumberText.Of(limit.Epsilon, 4));

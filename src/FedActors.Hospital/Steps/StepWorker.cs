@@ -67,7 +67,7 @@ internal sealed class StepWorker : ReceiveActor
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.Warning("The files of an ended job cannot be deleted: {Reason}", e.Message);
+            _log.Warning("Could not delete the files of a job that has ended: {Reason}", e.Message);
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class StepWorker : ReceiveActor
                 return;
             _next = now + (long)ProgressEvery.TotalMilliseconds;
             var left = TimeSpan.FromMilliseconds((double)(now - _start) / value.Done * (value.Total - value.Done));
-            log.Info("{Hospital} trains {RoundId}: {Done} of {Total} steps are done, about {TimeLeft} are left",
+            log.Info("{Hospital} is training for {RoundId}: {Done} of {Total} steps done, about {TimeLeft} remaining",
                 hospital, id, value.Done, value.Total, Invariant($"{left:hh\\:mm\\:ss}"));
         }
     }

@@ -107,7 +107,7 @@ public static class CommandGuard
         {
             var problem = hub.Storage();
             throw new FaultException(new Fault(JobFaults.HubNotReady,
-                $"The hub does not answer. {problem?.What ?? "Its database cannot be used."}", "node.storage",
+                $"The hub is not responding. {problem?.What ?? "Its database cannot be used."}", "node.storage",
                 problem?.Fix ?? "Check that the database is running and has free space, then try again."));
         }
     }

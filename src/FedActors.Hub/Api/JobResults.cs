@@ -55,7 +55,7 @@ public static class JobResults
         var result = await hub.FindResultAsync(job, cancellationToken)
             ?? throw new FaultException(new Fault(SumFaults.ResultHeld,
             $"The hospitals have not released the newest model of job '{job.Name}'.", "",
-            "'rounds explain' names the hospitals that are missing. Export the job again when they are connected."));
+            "'rounds explain' lists the hospitals that are missing. Export the job again when they are connected."));
 
         var sealedResult =
             result.Result with { Content = await hub.LoadAsync(result.Result.Content, cancellationToken) };
@@ -97,7 +97,7 @@ public static class JobResults
         throw new FaultException(new Fault(JobFaults.KeyNotApproved,
             $"No hospital has encrypted the result of job '{job}' to your key.", "",
             "A hospital that has signed the result must be connected, and its officer must have approved your key. "
-                + "If the study has ended, ask another person of the study for the result."));
+                + "If the study has ended, ask another researcher in the study for the result."));
     }
 
     private static async Task<SchedulerProtocol.JobView> AwaitNewestModelAsync(

@@ -296,8 +296,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     {
         if (Storage() is { } problem)
             return new FaultException(new Fault(
-                JobFaults.HubNotReady, $"The hub does not answer. {problem.What}", problem.Where, problem.Fix));
-        return new FaultException(new Fault(JobFaults.HubNotReady, "The hub does not answer.", "",
+                JobFaults.HubNotReady, $"The hub is not responding. {problem.What}", problem.Where, problem.Fix));
+        return new FaultException(new Fault(JobFaults.HubNotReady, "The hub is not responding.", "",
             "The hub may be starting, or its machine may be busy. Try again in a moment. If that does not help, read "
                 + "the hub's log."));
     }

@@ -128,7 +128,7 @@ public sealed class BlobStore : ReceiveActor
         }
         catch (DbException e)
         {
-            Context.GetLogger().Warning("Old sums could not be deleted, and still take up space: {Reason}", e.Message);
+            Context.GetLogger().Warning("Could not delete old sums, so they still take up space: {Reason}", e.Message);
         }
     }
 

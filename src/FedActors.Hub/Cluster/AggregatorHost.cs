@@ -117,10 +117,10 @@ public sealed class AggregatorHost : ReceiveActor
                     Read(whole);
                     break;
                 case SessionStep.SessionRefused refused:
-                    _log.Warning("A message of the hub's leader is refused: {Reason}", refused.Reason);
+                    _log.Warning("Rejected a message from the hub's leader: {Reason}", refused.Reason);
                     break;
                 case SessionStep.SessionBroken broken:
-                    _log.Warning("The session with the hub's leader is broken: {Reason}", broken.Reason);
+                    _log.Warning("Lost the session with the hub's leader: {Reason}", broken.Reason);
                     Context.Stop(Self);
                     break;
             }
@@ -130,14 +130,14 @@ public sealed class AggregatorHost : ReceiveActor
         {
             if (!FlowControlledSession.TryRead(whole, out var message, out var reason))
             {
-                _log.Warning("A message of the hub's leader cannot be read: {Reason}", reason);
+                _log.Warning("Could not read a message from the hub's leader: {Reason}", reason);
                 return;
             }
             if (message is not AggregationProtocol.IAggregationMessage task)
                 return;
             if (_aggregator.IsNobody())
             {
-                _log.Info("Aggregation {RoundId}: its vectors are added here", task.Id);
+                _log.Info("Aggregation {RoundId}: summing the vectors on this node", task.Id);
                 _aggregator = Context.ActorOf(SecureAggregator.Props(), ActorNames.SecureAggregator);
             }
 

@@ -124,7 +124,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
                 OnClaimed(claimed.Term);
                 break;
             case NotClaimed failed:
-                Effects.Warn("This node cannot claim leadership of the hub: {Reason}", failed.Reason);
+                Effects.Warn("This node could not claim leadership of the hub: {Reason}", failed.Reason);
                 Effects.StartTimer(new ClaimAgain(), ClaimRetryDelay);
                 BecomeIdle();
                 break;
@@ -259,7 +259,7 @@ internal sealed class LeaderMachine(TimeSpan timeout) : StateMachine
         if (child == _reader)
         {
             // Akka does not reopen a failed journal in the same actor system.
-            Effects.Error("The journal cannot be read. The node stops");
+            Effects.Error("Could not read the journal. The node is shutting down");
             Effects.Add(new StopNode());
         }
         _writers.Remove(child);

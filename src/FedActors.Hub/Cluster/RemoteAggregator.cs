@@ -101,7 +101,7 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
                 Read(whole);
                 break;
             case SessionStep.SessionRefused refused:
-                _log.Warning("A message of the aggregator is refused: {Reason}", refused.Reason);
+                _log.Warning("Rejected a message from the aggregator: {Reason}", refused.Reason);
                 break;
             case SessionStep.SessionBroken broken:
                 ReportLost(broken.Reason);
@@ -122,7 +122,7 @@ internal sealed class RemoteAggregator : ReceiveActor, IWithTimers, IWithStash
         if (!_node.IsThere())
             ReportLost("The node is gone.");
         else if (++_silentTicks * AggregatorHost.Interval > AggregatorHost.Timeout)
-            ReportLost("It does not answer.");
+            ReportLost("It is not responding.");
         else
             _session?.SendHeartbeat();
     }

@@ -99,7 +99,7 @@ internal sealed class CoordinatorMachine : StateMachine
                 Effects.Send(sender, (object?)status ?? new JobProtocol.NoRound());
                 break;
             case Signal.WriteFailed failed:
-                Fail(FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}");
+                Fail(FileFaults.JournalFailed, $"Could not write to the journal: {failed.Reason}");
                 break;
             case Signal.Crashed crashed:
                 Fail(InternalFaults.Unexpected, $"An unexpected error occurred: {crashed.Place}.");
@@ -252,7 +252,7 @@ internal sealed class CoordinatorMachine : StateMachine
         if (job.IsConcluding)
             return null;
         if (!HospitalSet.IsSubset(_state.Roster, _hub.Hospitals.Members))
-            return "A hospital of the study has left the federation.";
+            return "A hospital in the study has left the federation.";
         return (job.Invite(_state, generation: null) as Invitation.Blocked)?.Reason;
     }
 
@@ -396,8 +396,8 @@ internal sealed class CoordinatorMachine : StateMachine
         var known = _refusals.GetValueOrDefault(dropout.Hospital);
         var isRepeated = known?.Reason == dropout.Reason && known.Number == dropout.Number;
         if (dropout.Reason != DropReason.Silent && !isRepeated)
-            Effects.Warn("Job {Job}: {Hospital} is out: {Reason}, {Detail}", _name, dropout.Hospital, dropout.Reason,
-                dropout.Detail);
+            Effects.Warn("Job {Job}: {Hospital} dropped out: {Reason}, {Detail}",
+                _name, dropout.Hospital, dropout.Reason, dropout.Detail);
         job.ExcludedHospitals[dropout.Hospital] = dropout;
         RememberRefusals([dropout]);
     }
@@ -428,7 +428,7 @@ internal sealed class CoordinatorMachine : StateMachine
                     [.. agreed.Dropped.Where(drop => drop.Reason == DropReason.Rejected)];
                 var names = string.Join(", ", rejecting.Select(drop => drop.Hospital));
                 var reason =
-                    $"The sum failed the check of {names}. The hub's copy or a hospital's vector was wrong.";
+                    $"The sum failed the check at {names}. The hub's copy or a hospital's vector was wrong.";
                 OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
                     _state.Rounds[^1].Record.Id, SumFaults.SecaggBadSum, reason, rejecting));
                 break;
@@ -442,7 +442,7 @@ internal sealed class CoordinatorMachine : StateMachine
                 break;
             default:
                 OnAttemptFailed(job, new SupervisionProtocol.RoundFailed(
-                    agreed.Id, SumFaults.SecaggPlanMismatch, "The hospitals expect another aggregation.",
+                    agreed.Id, SumFaults.SecaggPlanMismatch, "The hospitals expect a different aggregation.",
                     agreed.Dropped));
                 break;
         }
@@ -468,7 +468,7 @@ internal sealed class CoordinatorMachine : StateMachine
             Ledgers = heads,
             HasReviewer = job.HasReviewer,
         });
-        Effects.Info("Aggregation {Round} is committed with {Hospitals} hospitals, in job {Job}",
+        Effects.Info("Committed aggregation {Round} with {Hospitals} hospitals for job {Job}",
             committed.Record.Id.Round, committed.Record.Included.Length, _name);
         job.IsResting = _hub.RoundPause > TimeSpan.Zero;
         if (job.IsResting)

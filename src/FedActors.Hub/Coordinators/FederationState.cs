@@ -85,7 +85,8 @@ internal sealed record FederationState
         if (Job is null)
             return Decision<FederationEvent>.Accept(new FederationEvent.JobOpened(now, job, signed, roster.Sort()));
         if (job != Job || signed != Signed)
-            return Decision<FederationEvent>.Reject($"This journal holds job '{Job}' with another plan or other data.");
+            return Decision<FederationEvent>.Reject($"This journal contains job '{Job}' with a different plan or "
+                + "different data.");
         return roster.Sort().SequenceEqual(Roster)
             ? Decision<FederationEvent>.Accept()
             : Decision<FederationEvent>.Accept(new FederationEvent.RosterChanged(now, roster.Sort()));

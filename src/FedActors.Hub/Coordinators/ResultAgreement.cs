@@ -202,7 +202,7 @@ internal sealed class ResultAgreement(
         else if (_wasDisputed)
             Fail(StudyFaults.ResultDisputed, "The hospitals do not agree on any result.");
         else
-            Fail(SumFaults.ResultHeld, "No hospital has given a result that others sign.");
+            Fail(SumFaults.ResultHeld, "No hospital has offered a result that the others will sign.");
     }
 
     private void OfferResult(SealedResult result, DateTimeOffset now)

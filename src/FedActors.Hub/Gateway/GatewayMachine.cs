@@ -329,11 +329,11 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             Effects.Add(new Effect.Log(severity, template, values));
         else if (lines == LinesPerMinute)
             Effects.Add(
-                new Effect.Log(severity, $"{template}. The log leaves out similar lines for up to a minute", values));
+                new Effect.Log(severity, $"{template}. Similar lines will be suppressed for up to a minute", values));
     }
 
     private void LogFailure(object handled, Exception cause) =>
-        Log(_errorLogLimit, Severity.Error, "{Number}: the hub cannot handle {Message} {Hospital}: {Place}",
+        Log(_errorLogLimit, Severity.Error, "{Number}: the hub could not handle {Message} {Hospital}: {Place}",
             InternalFaults.Unexpected.Code(), handled.GetType().Name,
             $"{(handled as SessionProtocol.ISessionQuestion)?.Hospital}", UnexpectedError.Locate(cause));
 
@@ -345,7 +345,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             return;
         mailbox.RefusalLogged = Now;
         Effects.Warn(
-            "A message in the name of {Hospital} is refused: {Reason}", hospital, UntrustedText.Sanitize(reason));
+            "Rejected a message claiming to be from {Hospital}: {Reason}", hospital, UntrustedText.Sanitize(reason));
     }
 
     private void OnMailRequested(SessionProtocol.MailRequested request, Peer sender)
@@ -457,7 +457,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             mailbox.IsAway = true;
             Hospitals.Lose(hospital);
             Log(mailbox.Lines, Severity.Warning, "{Hospital} is offline: {Reason}", hospital,
-                isCut ? "its connection has ended" : $"the hub has not heard it for {Hospitals.Timeout}");
+                isCut ? "its connection has ended" : $"the hub has not heard from it for {Hospitals.Timeout}");
         }
     }
 
@@ -469,7 +469,8 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
             if (!_mailboxes.Remove(hospital, out var mailbox))
                 continue;
             Effects.Warn(
-                "{Hospital} is no longer a member or has a different key. The hub ends its connections", hospital);
+                "{Hospital} is no longer a member or has a different key. The hub is closing its "
+                    + "connections", hospital);
             Reply(mailbox, new SessionProtocol.Broken(mailbox.Endpoint?.Session ?? default));
             Effects.Add(new CloseHospitalFiles(hospital));
         }

@@ -156,9 +156,9 @@ public sealed class HubPort : IAsyncDisposable
             throw;
         }
         hubPort.Port = new Uri(hubPort._web.Urls.Single()).Port;
-        log.Info("The hub listens for hospitals on {Address}", new IPEndPoint(address, hubPort.Port));
+        log.Info("The hub is listening for hospitals on {Address}", new IPEndPoint(address, hubPort.Port));
         if (tls != SslProtocols.Tls13)
-            log.Info("The hub uses TLS 1.2 on loopback, because this system has no TLS 1.3 server");
+            log.Info("The hub is using TLS 1.2 on loopback, because this system has no TLS 1.3 server");
         return hubPort;
     }
 
@@ -210,7 +210,8 @@ public sealed class HubPort : IAsyncDisposable
         var address = (connection.RemoteEndPoint as IPEndPoint)?.Address ?? IPAddress.None;
         using var slot = _unauthenticatedLimit.Enter(address, () =>
             Abort(
-                connection, $"more than {MaxUnauthenticatedConnections} connections have not shown a certificate yet"));
+                connection, $"more than {MaxUnauthenticatedConnections} connections have not presented a "
+                    + "certificate yet"));
         connection.Items[_unauthenticatedLimit] = slot;
         await next(connection);
     }
@@ -292,7 +293,7 @@ public sealed class HubPort : IAsyncDisposable
         var now = Environment.TickCount64;
         var last = Interlocked.Read(ref _refusalLogged);
         if (now - last >= 1000 && Interlocked.CompareExchange(ref _refusalLogged, now, last) == last)
-            _log.Warning("A connection from {Address} is refused: {Reason}", address, UntrustedText.Sanitize(reason));
+            _log.Warning("Refused a connection from {Address}: {Reason}", address, UntrustedText.Sanitize(reason));
     }
 
     private static Peer FindPeer(HttpContext context) =>
@@ -358,7 +359,7 @@ public sealed class HubPort : IAsyncDisposable
         // The web server would answer 500 and log nothing. The exception's message could quote data.
         catch (Exception e)
         {
-            _log.Error("{Number}: an unexpected error ended a {Method} request of {Member}: {Place}",
+            _log.Error("{Number}: an unexpected error ended a {Method} request from {Member}: {Place}",
                 InternalFaults.Unexpected.Code(), context.Request.Method, peer.Name, UnexpectedError.Locate(e));
             if (context.Response.HasStarted)
                 context.Abort();
@@ -415,7 +416,7 @@ public sealed class HubPort : IAsyncDisposable
         {
             var answer = _requests.Take(MembershipJson.Parse<JoinRequest>(bytes.ToArray()), peer.Certificate);
             if (answer == JoinAnswer.InvitationUsed)
-                LogRefusal(context.Connection.RemoteIpAddress, $"the invitation of {peer.Name} is used again");
+                LogRefusal(context.Connection.RemoteIpAddress, $"the invitation for {peer.Name} has already been used");
             return answer switch
             {
                 JoinAnswer.Waiting => StatusCodes.Status202Accepted,

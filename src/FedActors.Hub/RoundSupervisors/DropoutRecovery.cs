@@ -85,7 +85,7 @@ internal sealed class DropoutRecovery(
         if (possibleHelpers >= quorum && pending.Awaited.Count > 0)
             return null;
         var hasRestarted = pending.Dropped.Any(drop => drop.Reason == DropReason.NeedsKeys);
-        var what = $"Only {possibleHelpers} survivors help to remove the masks, but {quorum} must.";
+        var what = $"Only {possibleHelpers} of the survivors can help to remove the masks, but {quorum} are needed.";
         if (hasRestarted)
             return new Fault(SumFaults.SecaggSecretsLost, what, "", "");
         return new Fault(SumFaults.SecaggTooFew, $"{what} {RoundDescriptions.RaisePhaseDeadline}", "", "");

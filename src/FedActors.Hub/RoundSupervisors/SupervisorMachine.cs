@@ -97,7 +97,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
             Open(request);
         else if (input is Signal.WriteFailed failed)
             Effects.Send(Peer.Parent, new RoundFailed(
-                Id, FileFaults.JournalFailed, $"The journal refused a write: {failed.Reason}", []));
+                Id, FileFaults.JournalFailed, $"Could not write to the journal: {failed.Reason}", []));
         else if (_request is not null && !_isOver)
             Continue(input, sender);
     }
@@ -130,7 +130,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
                 AdvancePhase();
                 break;
             case AggregationProtocol.AggregatorLost lost when Aggregator.Is(sender):
-                ReplaceAggregator(JobFaults.JobFailed, $"The aggregator at {lost.Node} is lost. {lost.Reason}");
+                ReplaceAggregator(JobFaults.JobFailed, $"Lost the aggregator at {lost.Node}. {lost.Reason}");
                 break;
             case Signal.ChildFailed failed when Aggregator.Is(sender):
                 ReplaceAggregator(failed.Number, failed.Reason);
@@ -146,7 +146,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
                 Fail(FileFaults.BlobDamaged, $"The running sum {missing.Name} is missing or damaged.");
                 break;
             case BlobProtocol.BlobFailed failed:
-                Fail(FileFaults.JournalFailed, $"The running sum could not be kept: {failed.Reason}");
+                Fail(FileFaults.JournalFailed, $"The running sum could not be saved: {failed.Reason}");
                 break;
             case AbortRound asked:
                 Fail(HubFaults.JobAborted, asked.Reason);
@@ -197,7 +197,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void MakeOffer()
     {
         _pending.Begin(RoundPhase.Training, Offer.Invited, Terms.Participation.Deadline, Now);
-        Effects.Info("Aggregation {RoundId} is open for {Hospitals} hospitals until {Deadline}",
+        Effects.Info("Opened aggregation {RoundId} for {Hospitals} hospitals, with a deadline of {Deadline}",
             Id, Offer.Invited.Length, Invariant($"{_pending.Deadline.ToUniversalTime():u}"));
         foreach (var hospital in Offer.Invited)
             Effects.Tell(hospital, _request.Offered);
@@ -243,7 +243,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void Postpone(HospitalId hospital)
     {
         if (_queued.Add(hospital))
-            Effects.Info("Aggregation {RoundId} waits for a program's turn at {Hospital}", Id, hospital);
+            Effects.Info("Aggregation {RoundId} is queued behind another program at {Hospital}", Id, hospital);
         if (Now - _openedAt - Terms.Participation.Deadline < MaxQueueTime)
             _pending.Restart(Terms.Participation.Deadline, Now);
     }
@@ -334,14 +334,14 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         if (isKnown || isDeferred)
             return;
         if (dropout.WasRestarted)
-            Effects.Warn("Aggregation {RoundId}: {Hospital} was restarted, and rejoins in the next attempt",
+            Effects.Warn("Aggregation {RoundId}: {Hospital} was restarted and will rejoin in the next attempt",
                 Id, dropout.Hospital);
         else if (dropout.IsLasting)
-            Effects.Warn("Aggregation {RoundId}: {Hospital} is out: {Reason}, {Detail} "
-                + "The job asks this hospital again only after 'job pause' and 'job resume'",
+            Effects.Warn("Aggregation {RoundId}: {Hospital} dropped out: {Reason}, {Detail} "
+                + "The job will invite this hospital again only after 'job pause' and 'job resume'",
                 Id, dropout.Hospital, dropout.Reason, dropout.Detail);
         else
-            Effects.Warn("Aggregation {RoundId}: {Hospital} is out: {Reason}, {Detail}",
+            Effects.Warn("Aggregation {RoundId}: {Hospital} dropped out: {Reason}, {Detail}",
                 Id, dropout.Hospital, dropout.Reason, dropout.Detail);
     }
 
@@ -518,7 +518,8 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private void ReplaceAggregator(FaultNumber number, string reason)
     {
         if (Aggregator.TryReplace())
-            Effects.Warn("Aggregation {RoundId}: its vectors are added here now: {Reason}", Id, reason);
+            Effects.Warn("Aggregation {RoundId}: falling back to summing the vectors on this node: {Reason}",
+                Id, reason);
         else
             Fail(number, reason);
     }

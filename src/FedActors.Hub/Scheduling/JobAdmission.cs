@@ -107,7 +107,7 @@ internal static class JobAdmission
         if (!isSound || signed.Compiled.Length > StudyRules.MaxStudyDuration
             || signed.Snapshots.Length > study.Hospitals.Length)
             return [new Fault(
-                JobFaults.JobBeyondStudy, "The job was not made for this study, or it is too long.", "job",
+                JobFaults.JobBeyondStudy, "The job was not created for this study, or it is too long.", "job",
                 "Submit it with 'fedactors job run'.")];
         if (state.Find(terms.FullName) is null
             && state.GetNewestStudyVersion(signed).Plan.CheckName(signed.Compiled) is { } reserved)

@@ -99,7 +99,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var approvals = Approvals;
         var unapproved = approvals.Refusing.Union(approvals.Pending).Order()
             .Select(hospital => $"{hospital} ({approvals.ExplainAbsence(hospital)})");
-        return unapproved.Any() ? $"It begins without {string.Join(", ", unapproved)}." : null;
+        return unapproved.Any() ? $"It will start without {string.Join(", ", unapproved)}." : null;
     }
 
     private Fault? CheckAuthor()
@@ -107,7 +107,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var signed = Job.Signed;
         if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { } author)
             return new Fault(JobFaults.SignerUnknown, $"{signed.Author} is no longer a member.", "",
-                "Another person of the study can submit the job under another name.");
+                "Another researcher in the study can submit the job under another name.");
         var key = author.Key;
         if (!key.Equals(_authorKey) && !key.Verify(signed.Hash, signed.Signature))
             return new Fault(JobFaults.SignerUnknown, $"{signed.Author} signed the job with a previous key.", "",

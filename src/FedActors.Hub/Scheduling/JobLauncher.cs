@@ -156,7 +156,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else if (obstacle is not null)
             WaitFor(obstacle);
         else if (isHubFull)
-            Wait($"{SchedulerMachine.MaxRunning} jobs are running. This job begins when one of them ends or pauses.");
+            Wait($"{SchedulerMachine.MaxRunning} jobs are running. This job will start when one of them ends or "
+                + "pauses.");
         else
             return Now >= _retryAt;
         return false;
@@ -168,7 +169,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         _phase = Phase.Asking;
         _hasAttempted = false;
         BegunAt = Now;
-        Effects.Info("Job {Job} begins with {Attached} hospitals attached",
+        Effects.Info("Started job {Job}. Hospitals connected: {Attached}",
             name, Hospitals.ListAttached().Count());
         if (HasNoise && !Job.WantsNewestModel)
         {
@@ -261,7 +262,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// <summary>Begins the job again after a pause.</summary>
     public void TryAgain(string reason)
     {
-        Effects.Warn("Job {Job} pauses for {Pause}: {Reason}", name, _retryDelay, reason);
+        Effects.Warn("Job {Job} will retry in {Pause}: {Reason}", name, _retryDelay, reason);
         Effects.Send(scheduler.Follower, new SchedulerProtocol.Stalled(name, reason));
         BackOff();
         _waitReason = reason;
@@ -278,7 +279,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 scheduler.Witness(started.Ledgers);
                 _progress = JobPace.Replay(started.Committed, Now);
                 if (!started.Committed.IsEmpty)
-                    Effects.Info("Job {Job} continues after aggregation {Round}, with FedActors {Version} at the hub",
+                    Effects.Info("Resumed job {Job} after aggregation {Round}, with FedActors {Version} at the hub",
                         name, started.Committed.Length, SoftwareVersion.Text);
                 _waitReason = null;
                 Hospitals.Required = null;
@@ -339,7 +340,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         if (attempt.Number != HubFaults.JobAborted)
             Effects.Add(new SchedulerMachine.CountAttempt(Committed: null));
         if (!attempt.EndsJob)
-            Effects.Warn("{Number}: aggregation {Round}, attempt {Attempt} ended without a sum, in job {Job}: {Reason}",
+            Effects.Warn("{Number}: aggregation {Round}, attempt {Attempt} ended without a sum in job {Job}: {Reason}",
                 attempt.Number.Code(), attempt.Id.Round, attempt.Id.Attempt, name, attempt.Reason);
     }
 
@@ -353,7 +354,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else if (Job.WantsNewestModel && fault.Number != FileFaults.JournalFailed)
             EndWithPreviousOutcome(signers: []);
         else if (fault.Number == FileFaults.JournalFailed)
-            TryAgain($"{fault.Code}: {fault.What} The job continues automatically when the database accepts writes "
+            TryAgain($"{fault.Code}: {fault.What} The job will continue automatically when the database accepts writes "
                 + "again.");
         else
             Fail(fault);
@@ -374,13 +375,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         else if (result.List(agrees: false) is [_, ..] dissenters)
         {
             var dispute = new Fault(
-                StudyFaults.ResultDisputed, $"{string.Join(", ", dissenters)} computed another result.", "",
+                StudyFaults.ResultDisputed, $"{string.Join(", ", dissenters)} computed a different result.", "",
                 "Do not use the result. Check that all hospitals run the same version of FedActors.");
-            Effects.Error("The result of job {Job} cannot be verified: {Fault}", name, dispute);
+            Effects.Error("Could not verify the result of job {Job}: {Fault}", name, dispute);
             End(JobStage.Done, $"{dispute}", signers: signers);
         }
         else
-            End(JobStage.Done, "its result is released", signers: signers);
+            End(JobStage.Done, "its result was released", signers: signers);
     }
 
     private void EndWithPreviousOutcome(ImmutableArray<HospitalId> signers)
@@ -396,7 +397,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             return Terms.EarlierJob is { } earlier ? JobAdmission.CheckWarmStartSource(earlier, WarmStartSource) : null;
         return fault with
         {
-            Fix = $"{fault.Fix} A hospital of the study was revoked since the job was submitted. To continue from the "
+            Fix = $"{fault.Fix} A hospital in the study was revoked since the job was submitted. To continue from the "
                 + "committed rounds, export the job. Then change the job file, give the job another name, and add "
                 + $"start-from = {Terms.Name}. An exact fit needs no start-from.",
         };
@@ -429,7 +430,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private void Wait(string reason)
     {
         if (_waitReason is null)
-            Effects.Info("Job {Job} waits: {Reason}", name, reason);
+            Effects.Info("Job {Job} is waiting: {Reason}", name, reason);
         _waitReason = reason;
         _phase = Phase.Idle;
     }
@@ -488,7 +489,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         }
 
         if (!silentHospitals.IsEmpty)
-            Effects.Warn("Job {Job}: the public number of patients leaves out {Names}, which did not answer",
+            Effects.Warn("Job {Job}: the public patient count excludes {Names}, which did not respond",
                 name, names);
         scheduler.Record(new SchedulerEvent.PatientsAdded(Now, name, total));
 

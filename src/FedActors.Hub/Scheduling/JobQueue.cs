@@ -164,11 +164,11 @@ internal sealed class JobQueue(SchedulerMachine scheduler)
     {
         var rounds = ended.Progress?.Committed ?? 0;
         if (ended.Stage == JobStage.Done && rounds > 0)
-            Effects.Info("Job {Job} is done after {Rounds} aggregations: {Reason}", ended.Job, rounds, ended.Reason);
+            Effects.Info("Job {Job} finished after training round {Rounds}: {Reason}", ended.Job, rounds, ended.Reason);
         else if (ended.Stage == JobStage.Done)
-            Effects.Info("Job {Job} is done: {Reason}", ended.Job, ended.Reason);
+            Effects.Info("Job {Job} finished: {Reason}", ended.Job, ended.Reason);
         else if (ended.Stage == JobStage.Aborted)
-            Effects.Warn("Job {Job} is aborted: {Reason}", ended.Job, ended.Reason);
+            Effects.Warn("Job {Job} was aborted: {Reason}", ended.Job, ended.Reason);
         else
             Effects.Error("Job {Job} cannot continue: {Reason}", ended.Job, ended.Reason);
     }

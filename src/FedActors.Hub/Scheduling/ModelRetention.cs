@@ -46,7 +46,7 @@ internal sealed class ModelRetention(SchedulerMachine scheduler)
         foreach (var job in scheduler.State.ListJobsWithModelsToDelete(endedBefore: midnight - Period))
         {
             scheduler.Record(new SchedulerEvent.ModelDeleted(scheduler.Now, job.Name));
-            scheduler.Effects.Info("Job {Job}: its study ended over {Days} days ago, so the hub deletes any large "
+            scheduler.Effects.Info("Job {Job}: its study ended over {Days} days ago, so the hub is deleting any large "
                 + "model and any network that it has stored for this job", job.Name, Period.Days);
         }
         scheduler.DeleteUnneeded(scheduler.State.Jobs);

@@ -79,7 +79,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
         {
             scheduler.Record(new SchedulerEvent.StudyProposed(Now, study));
             scheduler.Files.DeleteUnneeded();
-            Effects.Info("Study {Study} of {Person} is proposed, in version {Version}", plan.Name, study.Author,
+            Effects.Info("Study '{Study}' was proposed by {Person} (version {Version})", plan.Name, study.Author,
                 plan.Version);
         }
         Effects.Send(sender, new CommandAccepted(plan.Name, isNew));
@@ -116,7 +116,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
                     return;
                 }
                 scheduler.Record(accepted.Events);
-                Effects.Info("Job {Job} of {Person} is accepted", submitted.Job, submit.Job.Author);
+                Effects.Info("Accepted job {Job} from {Person}", submitted.Job, submit.Job.Author);
                 var launcher = scheduler.Queue.Add(submitted.Job, isNew: known is null);
                 launcher.AskHospitals();
                 launcher.Acknowledge(sender);
@@ -128,7 +128,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
     {
         if (!TryChange(State.DecideAbort(abort.Job, abort.Reason, Now), abort.Job, "There is nothing to end.", sender))
             return;
-        Effects.Warn("Job {Job} is being aborted: {Reason}", abort.Job, abort.Reason);
+        Effects.Warn("Aborting job {Job}: {Reason}", abort.Job, abort.Reason);
         scheduler.Queue[abort.Job].Interrupt(abort.Reason);
     }
 
@@ -137,7 +137,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
         var decision = State.DecidePause(pause.Job, pause.Reason, Now);
         if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender))
             return;
-        Effects.Warn("Job {Job} is paused until it is resumed: {Reason}", pause.Job, pause.Reason);
+        Effects.Warn("Paused job {Job} until it is resumed: {Reason}", pause.Job, pause.Reason);
         scheduler.Queue[pause.Job].Interrupt($"An operator paused the job: {pause.Reason}");
     }
 
@@ -146,7 +146,7 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
         const string Fix = "There is nothing to resume. To continue a failed or aborted job, submit it again.";
         if (!TryChange(State.DecideResume(resume.Job, Now), resume.Job, Fix, sender))
             return;
-        Effects.Info("Job {Job} is resumed", resume.Job);
+        Effects.Info("Resumed job {Job}", resume.Job);
         scheduler.Queue[resume.Job].AskHospitals();
     }
 
@@ -170,9 +170,9 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
         if (events.IsEmpty)
             return;
         if (asked.Reason is null)
-            Effects.Warn("{Hospital} takes part in aggregations again", hospital);
+            Effects.Warn("Resumed {Hospital}, which can take part in aggregations again", hospital);
         else
-            Effects.Warn("{Hospital} is suspended until it is resumed: {Reason}", hospital, asked.Reason);
+            Effects.Warn("Suspended {Hospital} until it is resumed: {Reason}", hospital, asked.Reason);
     }
 
     // Answers the operator, and returns whether the job has changed.

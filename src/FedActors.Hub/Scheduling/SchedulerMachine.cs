@@ -77,7 +77,7 @@ internal sealed class SchedulerMachine(HubContext hub) : StateMachine
                 OnRecovered();
                 break;
             case Signal.WriteFailed failed:
-                Effects.Error("The scheduler's journal refused a write: {Reason}", failed.Reason);
+                Effects.Error("Could not write to the scheduler's journal: {Reason}", failed.Reason);
                 break;
             case JobQueue.Tick:
                 Queue.OnTick();

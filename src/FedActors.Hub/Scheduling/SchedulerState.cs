@@ -70,8 +70,8 @@ public sealed record ScheduledJob(
     /// <summary>FA-8121 if this key of one of the study's people may not read the job; otherwise null.</summary>
     public Fault? CheckReader(Digest key) => Readers.Contains(key) ? null : new Fault(JobFaults.KeyNotApproved,
         $"Job '{Name}' is older than your key, and not all data officers have approved your key.", "",
-        "Ask the officers that 'study show' names. If a hospital has left the study, or the study has ended, ask "
-            + "another person of the study for the result.");
+        "Ask the officers listed by 'study show'. If a hospital has left the study, or the study has ended, ask "
+            + "another researcher in the study for the result.");
 }
 
 /// <summary>A hub's jobs, in the order in which their files were first submitted.</summary>

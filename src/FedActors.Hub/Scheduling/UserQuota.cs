@@ -101,5 +101,5 @@ internal sealed class UserQuota(SchedulerState state, string person, DateTimeOff
     private Fault Refuse(string limit, string fix) => Refuse(person, limit, fix);
 
     private static Fault Refuse(string person, string limit, string fix) =>
-        new(HubFaults.QuotaReached, $"The quota of {person} at the hub is used up. {limit}", "", fix);
+        new(HubFaults.QuotaReached, $"{person} has used up their quota at the hub. {limit}", "", fix);
 }

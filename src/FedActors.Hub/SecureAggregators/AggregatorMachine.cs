@@ -71,6 +71,6 @@ internal sealed class AggregatorMachine : StateMachine
         if (vector.Words.IsLarge)
             vector = vector with { Words = vector.Words.WithHash() };
         Effects.Send(Peer.Parent, new Added(id, vector));
-        Effects.Info("The masked updates of {RoundId} are added. Their sum stays sealed", id);
+        Effects.Info("Summed the masked updates for {RoundId}. The sum remains sealed", id);
     }
 }

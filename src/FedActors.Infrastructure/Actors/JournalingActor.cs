@@ -61,7 +61,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     protected override void OnCommand(object message)
     {
         if (message is SaveSnapshotFailure failure)
-            Log.Warning("A snapshot of {Id} was not saved. The journal is complete: {Reason}",
+            Log.Warning("Could not save a snapshot of {Id}, but the journal is complete: {Reason}",
                 PersistenceId, failure.Cause.Message);
         if (_hasWriteFailed || message is SaveSnapshotSuccess or SaveSnapshotFailure)
             return;
@@ -86,10 +86,10 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         _storage.RecordFailure(reason);
         // A journal whose server is away is not damaged.
         if (_storage.CurrentFault is { } storageFault && storageFault.Number == PeerFaults.DatabaseUnreachable)
-            Log.Error("{Number}: the journal of {Id} cannot be read now: {Reason}",
+            Log.Error("{Number}: could not read the journal of {Id}: {Reason}",
                 storageFault.Code, PersistenceId, reason.Message);
         else
-            Log.Error("{Number}: the journal of {Id} cannot be read from event {Event} onwards: {Reason}",
+            Log.Error("{Number}: could not read the journal of {Id} from event {Event} onwards: {Reason}",
                 FileFaults.JournalFailed.Code(), PersistenceId, FindFailedEvent(LastSequenceNr, message),
                 reason.Message);
     }

@@ -12,7 +12,7 @@ public sealed record ResultState(ImmutableArray<string> Renewals, ImmutableArray
     {
         if (!Renewals.IsEmpty)
             return $"OUTDATED: {string.Join(", ", Renewals)} replaced its data.";
-        return Reviewers.IsEmpty ? "" : "The result is waiting for the data officer of "
+        return Reviewers.IsEmpty ? "" : "The result is waiting for the data officer at "
             + $"{string.Join(", ", Reviewers)}.";
     }
 }

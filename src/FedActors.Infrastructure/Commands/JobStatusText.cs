@@ -8,7 +8,7 @@ namespace FedActors.Infrastructure.Commands;
 internal static class JobStatusText
 {
     public static string Write(JobAccepted accepted) => accepted.New
-        ? $"Job '{accepted.Job}' is accepted. {accepted.Notice}".TrimEnd()
+        ? $"Job '{accepted.Job}' was accepted. {accepted.Notice}".TrimEnd()
         : $"Job '{accepted.Job}' was already accepted. Nothing was changed.";
 
     public static string Write(OperatorRequest request, JobChanged changed)
@@ -67,7 +67,7 @@ internal static class JobStatusText
     {
         if (job is not { Committed: { } committed, Since: { } since, Rounds: > 0 })
             return "";
-        var perRound = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} a round" : "";
+        var perRound = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} per round" : "";
         var ofTotal = job.Exact || job.Stage == "done" ? "" : $" of at most {job.Rounds}";
         if (job.Stage == "running" && committed < job.Rounds)
             return $"training round {committed + 1}{ofTotal} for "

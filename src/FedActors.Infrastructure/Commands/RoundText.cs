@@ -8,14 +8,15 @@ namespace FedActors.Infrastructure.Commands;
 public static class RoundText
 {
     /// <summary>Stands in place of hidden rounds.</summary>
-    public const string UnderReview = "A data officer reviews this job, so its progress is hidden until the release.";
+    public const string UnderReview = "This job is subject to a data officer's review, so its progress is hidden until "
+        + "the result is released.";
 
     public static string FormatLine(FailedAttempt failure) =>
         $"Aggregation {failure.Round}, attempt {failure.Attempt} failed: {failure.Code}, {failure.Reason}";
 
     public static string WriteLine(OpenRound open) =>
         $"Aggregation {open.Round}, attempt {open.Attempt} is {ExplanationText.DescribePhase(open.Phase)}: "
-            + $"{open.Trained.Length} of {open.Participants.Length} trained, {open.Dropped.Length} out"
+            + $"{open.Trained.Length} of {open.Participants.Length} trained, {open.Dropped.Length} dropped"
             + PrefixIfNotEmpty(". Not connected: ", string.Join(", ", open.NotConnected));
 
     /// <summary>One line for <c>job watch</c>.</summary>
@@ -23,8 +24,8 @@ public static class RoundText
     {
         string[] parts =
         [
-            $"Aggregation {round.Round} is committed: {round.Included.Length} hospitals in",
-            $"{round.Dropped.Length} out",
+            $"Aggregation {round.Round} committed: {round.Included.Length} hospitals included",
+            $"{round.Dropped.Length} dropped",
             FormatStep(round),
             DescribeFailures(round),
             PrefixIfNotEmpty("loss ", FormatLoss(round)),

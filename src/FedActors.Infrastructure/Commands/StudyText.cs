@@ -17,7 +17,7 @@ internal static class StudyText
         var outcome = plan switch
         {
             _ when study.New != true => "was already proposed. Nothing was changed",
-            { IsRetracted: true } => "is retracted. Each hospital deletes its snapshot",
+            { IsRetracted: true } => "was retracted. Each hospital will delete its snapshot",
             { Version: > 1 } => "is amended",
             _ => "is proposed",
         };
@@ -53,7 +53,7 @@ internal static class StudyText
             yield return "A dataset that appears on several lines has conflicting dictionaries. 'datasets show' lists "
                 + "the columns that differ.";
         if (!listing.NotHeard.IsEmpty)
-            yield return $"Not heard: {string.Join(", ", listing.NotHeard)}.";
+            yield return $"No response from: {string.Join(", ", listing.NotHeard)}.";
     }
 
     public static IEnumerable<string> ListLines(StudyDetails study)
@@ -67,14 +67,15 @@ internal static class StudyText
         yield return $"Dataset:      {UntrustedText.Sanitize(dataset)}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
-        yield return $"Planned:      {plan.Jobs.Length} {(plan.Jobs.Length == 1 ? "job" : "jobs")}";
+        yield return $"Planned:      {CountJobs(plan.Jobs.Length)}";
         yield return plan.Explore.Jobs == 0
             ? "Explore:      none"
-            : $"Explore:      {plan.Explore.Jobs} jobs of {string.Join(", ", plan.Explore.Analyses)}";
+            : $"Explore:      {CountJobs(plan.Explore.Jobs)} ({string.Join(", ", plan.Explore.Analyses)})";
         yield return $"Minimum count: {plan.MinimumCount}";
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job can use differential privacy"}";
         if (plan.Budget is not null)
-            yield return $"Unplanned:    {plan.UnplannedJobs} jobs with differential privacy may run without review";
+            yield return $"Unplanned:    {CountJobs(plan.UnplannedJobs)} with differential privacy may run "
+                + "without review";
         yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Sanitize(version.Reason)} ({version.Author}, "
@@ -101,6 +102,8 @@ internal static class StudyText
             return "It is offline or suspended.";
         return $"{approval.Reason} It is offline or suspended, so this may be out of date.".Trim();
     }
+
+    private static string CountJobs(int count) => count == 1 ? "1 job" : $"{count} jobs";
 
     private static string SummariseAnswers(StudyStatus study)
     {

@@ -65,7 +65,7 @@ public sealed class CertificateAuthority
     {
         if (File.Exists(Path.Combine(folder, RootKeyName)))
             throw new FaultException(
-                new Fault(InfrastructureFaults.FolderTaken, "This folder already holds a federation.",
+                new Fault(InfrastructureFaults.FolderTaken, "This folder already contains a federation.",
                 folder, "Choose another folder. The root of a federation is created only once."));
         CheckName(federation);
         PrivateFile.EnsureFolder(folder);
@@ -202,7 +202,7 @@ public sealed class CertificateAuthority
         if (!validRequests.Any(other => other.Serial == request.Serial && other.Key != request.Key))
             return null;
         return new Fault(InfrastructureFaults.InvitationUsedTwice,
-            $"Several keys have asked to join with the invitation of '{request.Name}', so it may have been stolen.",
+            $"Several keys have asked to join with the invitation for '{request.Name}', so it may have been stolen.",
             request.Name,
             "Ask the member for its code by telephone, then admit only that request with --code.");
     }

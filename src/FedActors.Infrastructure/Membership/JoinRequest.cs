@@ -47,7 +47,8 @@ public sealed record JoinRequest(
     /// <exception cref="FaultException">FA-7025.</exception>
     public static JoinRequest[] ReadAll(string path)
     {
-        var malformed = new Fault(InfrastructureFaults.RequestMalformed, "This file is missing, or holds no requests.",
+        var malformed = new Fault(InfrastructureFaults.RequestMalformed,
+            "This file is missing, or contains no requests.",
             path, "Specify a file that 'fedactors members pull' or 'fedactors join' wrote.");
         var requests = MembershipJson.Read<JoinRequest[]>(path, malformed);
         return requests.Any(request => request is null) ? throw new FaultException(malformed) : requests;

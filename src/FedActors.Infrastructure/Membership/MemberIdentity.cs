@@ -134,7 +134,8 @@ public sealed class MemberIdentity : IDisposable
             yield return expired;
         else if (members.List.Expires - now < Certificates.ExpiryWarningPeriod)
             yield return new Fault(InfrastructureFaults.MembersFileExpiresSoon,
-                Invariant($"The members file expires on {members.List.Expires.UtcDateTime:u}. All releases stop then."),
+                Invariant($"The members file expires on {members.List.Expires.UtcDateTime:u}. ")
+                    + "All releases will then stop.",
                 Folder.MembersPath,
                 "The office runs 'fedactors office admit', and the hub's operator runs 'fedactors members push'.");
     }

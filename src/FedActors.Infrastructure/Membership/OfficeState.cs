@@ -62,7 +62,7 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
                 "The member must move its identity folder aside and join with a new invitation.");
         if (List.UsedInvitations.Contains(request.Serial))
             return new Fault(InfrastructureFaults.InvitationUsedTwice,
-                $"The invitation of '{name}' was already used for another key.", name,
+                $"The invitation for '{name}' was already used for another key.", name,
                 "Ask the member for its code. If the admitted key is not the member's, revoke it and invite again.");
         if (FindInvitation(request) is not { } invitation)
             return new Fault(
@@ -73,11 +73,11 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
             return CreateForgeryFault(name);
         if (invitation.IsDoubtful)
             return new Fault(InfrastructureFaults.InvitationUnusable,
-                $"The invitation of '{name}' is older than the office's catch-up, and may have been cancelled.", name,
+                $"The invitation for '{name}' is older than the office's catch-up, and may have been cancelled.", name,
                 "Invite it again, if it should still join.");
         if (now > invitation.Until)
             return new Fault(InfrastructureFaults.InvitationUnusable,
-                Invariant($"The invitation of '{name}' expired on {invitation.Until.UtcDateTime:u}."), name,
+                Invariant($"The invitation for '{name}' expired on {invitation.Until.UtcDateTime:u}."), name,
                 "Invite it again.");
         if (List.Members.Any(member => member.Key == request.Key && member.Name != request.Name))
             return new Fault(InfrastructureFaults.NameTaken,
@@ -161,6 +161,6 @@ public sealed record OfficeState(MembersList List, ImmutableArray<OpenInvitation
             invitation => invitation.Serial == request.Serial && invitation.Name == request.Name);
 
     private static Fault CreateForgeryFault(string name) => new(InfrastructureFaults.RequestMalformed,
-        $"The request of '{name}' lacks the signature of its key or of its invitation.", name,
+        $"The request from '{name}' lacks the signature of its key or of its invitation.", name,
         "Somebody forged or changed the request. Ask the hub's operator where it came from.");
 }

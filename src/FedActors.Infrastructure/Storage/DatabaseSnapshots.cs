@@ -34,7 +34,7 @@ public sealed class DatabaseSnapshots(Config config) : SnapshotStore
         }
         catch (SerializationException e)
         {
-            _log.Warning("The snapshot of {Id} is damaged, so its whole journal is read: {Reason}",
+            _log.Warning("The snapshot of {Id} is damaged, so its whole journal will be replayed: {Reason}",
                 persistenceId, e.Message);
         }
         catch (DbException)

@@ -33,7 +33,7 @@ public abstract class JournalSerializer(ExtendedActorSystem system, RecordSchema
     public override object FromBinary(byte[] bytes, string manifest)
     {
         var codec = events.Find(manifest) ?? throw new SerializationException(
-            $"The journal holds an event '{manifest}' that this version does not know.");
+            $"The journal contains an event '{manifest}' that this version does not know.");
         var length = bytes.Length - ChecksumBytes;
         if (length < 0 || !bytes.AsSpan(length).SequenceEqual(ComputeChecksum(manifest, bytes.AsSpan(0, length))))
             throw new SerializationException($"The journal's event '{manifest}' was changed after it was written.");

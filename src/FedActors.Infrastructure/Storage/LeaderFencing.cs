@@ -19,7 +19,7 @@ public static class LeaderFencing
     /// <summary>Stops the node. The service manager restarts it.</summary>
     public static void StopNode(ActorSystem system)
     {
-        system.Log.Error("Another node now leads this hub. This node stops and must be restarted");
+        system.Log.Error("Another node now leads this hub. This node is shutting down and must be restarted");
         // Abort without leaving the cluster: the node would wait for a cluster that it no longer belongs to.
         ((ExtendedActorSystem)system).Abort();
     }

@@ -104,7 +104,7 @@ public sealed class PostgresDatabase : StateDatabase
 
     private static FaultException CreateUnreachableException(PostgresOptions options, string reason) =>
         CreateException(options, PeerFaults.DatabaseUnreachable,
-            $"The database does not answer at {options.DescribeServers()}: {reason.TrimEnd('.')}.", "host",
+            $"The database is not responding at {options.DescribeServers()}: {reason.TrimEnd('.')}.", "host",
             "Check that the server is running and listening on this address, and that no firewall blocks the "
                 + "connection.");
 

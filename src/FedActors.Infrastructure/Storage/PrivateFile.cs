@@ -135,7 +135,8 @@ public static class PrivateFile
         {
             key.Dispose();
             throw new FaultException(new Fault(
-                InfrastructureFaults.KeyUnreadable, "The file does not hold a P-256 private key.", path, RestoreKey));
+                InfrastructureFaults.KeyUnreadable, "The file does not contain a P-256 private key.", path,
+                    RestoreKey));
         }
     }
 

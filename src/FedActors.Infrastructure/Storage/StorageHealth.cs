@@ -66,18 +66,18 @@ public sealed class StorageHealth : IExtension
         PostgresException refused when !refused.IsTransient =>
             CreateJournalFault(refused.MessageText),
         NpgsqlException or SocketException or TimeoutException or OpenCircuitException => new Fault(
-            PeerFaults.DatabaseUnreachable, "The hub's database does not answer.", "node.storage",
-            "Start the database server, or repair the connection to it. The jobs then continue automatically."),
+            PeerFaults.DatabaseUnreachable, "The hub's database is not responding.", "node.storage",
+            "Start the database server, or repair the connection to it. The jobs will then continue automatically."),
         _ => CreateJournalFault(cause.Message),
     };
 
     private static Fault DiskFullFault =>
         new(InfrastructureFaults.DiskLow, "The disk of the hub's database is full.", "node.data",
-        "Free up space on the disk. The jobs then continue automatically.");
+        "Free up space on the disk. The jobs will then continue automatically.");
 
     private static Fault CreateJournalFault(string message) => new(FileFaults.JournalFailed,
         $"The hub's database cannot be read or written: {message.TrimEnd('.')}.", "node.storage",
-        "Read the hub's log. The jobs continue automatically once the database can be written.");
+        "Read the hub's log. The jobs will continue automatically once the database can be written.");
 
     private sealed class Provider : ExtensionIdProvider<StorageHealth>
     {

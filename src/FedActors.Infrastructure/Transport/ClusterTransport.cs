@@ -102,7 +102,7 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
         catch (Exception e) when (IsNetworkFailure(e))
         {
             socket.Dispose();
-            var reason = e is OperationCanceledException ? "It does not answer." : e.Message;
+            var reason = e is OperationCanceledException ? "It is not responding." : e.Message;
             throw new InvalidAssociationException($"{_self} cannot connect to {node}. {reason}");
         }
     }

@@ -67,7 +67,7 @@ public static class HubCluster
     /// <param name="self">The name and address of the node that has noticed it.</param>
     /// <param name="other">The name and address of the silent node.</param>
     public static Fault ExplainSilence(string self, string other) => new(InfrastructureFaults.ClusterLinkBroken,
-        $"In the cluster, {self} gets no answer from {other}.", "",
+        $"In the cluster, {self} is getting no response from {other}.", "",
         "If both nodes are running, check the firewall between them in both directions.");
 
     /// <summary>The actor on any node that says whether the node is ready.</summary>

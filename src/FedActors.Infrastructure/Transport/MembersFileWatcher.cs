@@ -69,7 +69,7 @@ public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
         }
         catch (FaultException refused)
         {
-            _log.Error("{Fault} The node uses version {Version}", refused.Faults[0], _identity.Roster.Version);
+            _log.Error("{Fault} The node is using version {Version}", refused.Faults[0], _identity.Roster.Version);
         }
     }
 
@@ -83,11 +83,11 @@ public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
         // Also disconnect hospitals with a new key, because they connected with the old one.
         var left = before.Roster.Hospitals.Where(id => !before.Roster.KeyOf(id)!.Equals(now.Roster.KeyOf(id)));
         _listener.Tell(new Changed([.. left]));
-        _log.Info("The node now uses version {Version} of the members file. Joined: {Joined}. Left: {Departed}. New "
-            + "keys: {Replaced}",
+        _log.Info("The node is now using version {Version} of the members file. Joined: {Joined}. Left: "
+            + "{Departed}. New keys: {Replaced}",
             now.List.Version, ListMissing(now, before), ListMissing(before, now), ListNewKeys(now, before));
         if (now.List.Hubs.Except(before.List.Hubs).ToList() is [_, ..] added)
-            _log.Warning("The hub has the new address {Hubs}. Each hospital must restart its node to use it",
+            _log.Warning("The hub's address has changed to {Hubs}. Each hospital must restart its node to use it",
                 string.Join(", ", added));
         if (now.Find(_identity.Name, _identity.SiteKey.Public) is null)
             Stop("The office has revoked or replaced this node's key");
@@ -97,7 +97,7 @@ public sealed class MembersFileWatcher : ReceiveActor, IWithTimers
 
     private void Stop(string reason)
     {
-        _log.Error("{Reason}. The node stops and must be started again", reason);
+        _log.Error("{Reason}. The node is shutting down and must be restarted", reason);
         Context.System.Terminate();
     }
 

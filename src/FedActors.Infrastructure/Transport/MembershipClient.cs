@@ -147,7 +147,7 @@ public sealed class MembershipClient : IDisposable
     // The exception's own message can hold the proxy's password.
     private static string DescribeFailure(HttpRequestException failure) => failure.HttpRequestError switch
     {
-        HttpRequestError.ProxyTunnelError => "The proxy does not connect to the hub.",
+        HttpRequestError.ProxyTunnelError => "The proxy could not connect to the hub.",
         HttpRequestError.NameResolutionError => "This machine cannot resolve the address of the hub or its proxy.",
         HttpRequestError.ConnectionError => "Could not connect to the hub or a proxy.",
         HttpRequestError.SecureConnectionError => "The server did not present a valid certificate for this hub.",

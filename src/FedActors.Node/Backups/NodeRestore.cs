@@ -106,7 +106,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         RequireSameMember(manifest);
         if (node.Storage.Provider != manifest.Storage)
             throw CreateRefusal(
-                $"The backup has a database of {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
+                $"The backup's database provider is {EnumNames.Of(manifest.Storage)}.", $"{nodeFile}: node.storage",
                 "Use the same provider. A restore does not convert a database.");
         if (File.Exists(backup.Ledger) != (node.Hospital?.Privacy is not null))
             throw CreateRefusal(

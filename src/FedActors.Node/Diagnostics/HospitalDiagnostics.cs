@@ -51,7 +51,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             {
                 if (dataset.Faults.IsEmpty)
                     report.Add("patients", $"{dataset.Trained} available for training in dataset {dataset.Name} "
-                        + "today. A study uses the snapshot of its approval");
+                        + "today. Each study uses the snapshot taken when it was approved");
                 else
                     report.Fail("patients", dataset.Faults);
             }
@@ -75,7 +75,8 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             return;
         var approval = study.Approval!;
         if (File.Exists(Path.Combine(HospitalPatients.GetSnapshotFolder(node).Path, $"{approval.Snapshot}.rows")))
-            report.Add(check, Invariant($"its jobs use the {approval.Patients} patients of {approval.At:yyyy-MM-dd}"));
+            report.Add(check,
+                Invariant($"its jobs use a snapshot of {approval.Patients} patients from {approval.At:yyyy-MM-dd}"));
         else
             report.Add(check, Health.Fail, "its snapshot is missing", DataFaults.SnapshotLost,
                 "Restore the snapshots folder, or run 'fedactors study renew'.");

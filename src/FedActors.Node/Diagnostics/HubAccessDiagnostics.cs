@@ -82,7 +82,7 @@ internal sealed class HubAccessDiagnostics(DoctorReport report, HospitalOptions 
                     HttpRequestError: HttpRequestError.NameResolutionError,
                 };
             report.Add("access to the hub", isAway ? Health.Warn : Health.Fail,
-                $"{hub}: {fault.What}", fault.Number, $"{fault.Fix} The hospital keeps trying.");
+                $"{hub}: {fault.What}", fault.Number, $"{fault.Fix} The hospital will keep trying.");
         }
         catch (FaultException refused)
         {

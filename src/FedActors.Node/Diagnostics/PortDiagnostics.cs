@@ -87,11 +87,11 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
         catch (HttpRequestException)
         {
             // The node is still starting, or it was started with another file.
-            report.Add("management port", $"{port}: the running node does not listen here yet");
+            report.Add("management port", $"{port}: the running node is not listening here yet");
         }
         catch (TaskCanceledException)
         {
-            report.Add("management port", Health.Fail, $"The node is running, but does not respond on {endpoint}.",
+            report.Add("management port", Health.Fail, $"The node is running, but is not responding on {endpoint}.",
                 InfrastructureFaults.EndpointUnreachable,
                 "Read the node's log. If the node is frozen, restart it.");
         }

@@ -31,7 +31,7 @@ internal sealed class ConsoleService(
         await TryAsync(async () =>
         {
             await OpenAsync(new OidcLogin(intranet, options.LoginLifetime));
-            log.LogInformation("The console listens for data officers at https://{Address}/", intranet.Address);
+            log.LogInformation("The console is listening for data officers at https://{Address}/", intranet.Address);
         });
     }
 
@@ -58,7 +58,7 @@ internal sealed class ConsoleService(
         }
         catch (Exception e) when (e is FaultException or IOException or UnauthorizedAccessException)
         {
-            log.LogError("A console of this node is not available: {Reason}", e.Message);
+            log.LogError("One of this node's consoles is unavailable: {Reason}", e.Message);
         }
     }
 }

@@ -61,7 +61,7 @@ internal sealed class SnapshotSweep(
         }
         catch (Exception e) when (e is FaultException or IOException or UnauthorizedAccessException)
         {
-            log.LogError("The snapshots of ended studies cannot be deleted now: {Reason}", e.Message);
+            log.LogError("Could not delete the snapshots of studies that have ended: {Reason}", e.Message);
         }
     }
 }

@@ -118,7 +118,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         catch (FaultException e)
         {
             if (_problem != e.Faults[0].Number)
-                log.LogWarning("A change of the policy or the opt-outs cannot be recorded yet: {Fault}", e.Faults[0]);
+                log.LogWarning("Could not yet record a change to the policy or the opt-outs: {Fault}", e.Faults[0]);
             _problem = e.Faults[0].Number;
         }
     }
@@ -129,8 +129,8 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         if (_lastLoggedEntry != 0 && decisions.Count > 0
             && !decisions.Exists(notedDecision => notedDecision.Entry == _lastLoggedEntry))
         {
-            log.LogWarning("The book has no decision in entry {Entry}, which was logged last, so all decisions are "
-                + "logged again", _lastLoggedEntry);
+            log.LogWarning("The study log has no decision in entry {Entry}, which was logged last, so all decisions "
+                + "will be logged again", _lastLoggedEntry);
             _lastLoggedEntry = 0;
         }
         foreach (var (entry, at, account, note) in decisions.Where(
@@ -138,7 +138,7 @@ internal sealed class StudyLogWatcher(HospitalRole hospital, TimeProvider clock,
         {
             log.LogInformation(
                 "Decision {Decision}: {Subject}. Officer: {Officer}. Account: {Account}. Decided at {DecidedAt}, in "
-                    + "entry {Entry} of the book",
+                    + "entry {Entry} of the study log",
                 note.Kind, UntrustedText.Sanitize(note.Subject), FormatName(note.Officer), FormatName(account),
                     Invariant($"{at:u}"),
                 entry);

@@ -50,7 +50,7 @@ internal sealed class ManagementEndpoint(
                 $"Stop the program that uses the port, or set another one in {key}."));
         }
         log.LogInformation(
-            LogEvents.Listening + " The management endpoint listens on port {Port} of this machine", port);
+            LogEvents.Listening + " The management endpoint is listening on port {Port} of this machine", port);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) =>

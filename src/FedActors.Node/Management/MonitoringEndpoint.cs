@@ -59,7 +59,7 @@ internal sealed class MonitoringEndpoint(NodeOptions nodeOptions, ProbeRoutes pr
                 $"The monitoring endpoint cannot listen: {cause.Message.TrimEnd('.')}.", $"{address}",
                 "Stop the program that uses the port, or set another address in node.monitoring."));
         }
-        log.LogInformation("The monitoring endpoint listens on {Address}", address);
+        log.LogInformation("The monitoring endpoint is listening on {Address}", address);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) =>

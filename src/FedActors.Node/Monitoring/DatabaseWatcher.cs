@@ -29,8 +29,8 @@ internal sealed class DatabaseWatcher(HubRole hub, ActorSystem system) : Backgro
         {
             if (await ProbeAsync(database) is not { } fault)
                 continue;
-            system.Log.Warning("This node cannot reach the database. If it leads and another node is ready, it will "
-                + "hand over. Otherwise it waits for the database. {Fault}", fault);
+            system.Log.Warning("This node cannot reach the database. If it is the leader and another node is ready, it "
+                + "will hand over. Otherwise it will wait for the database. {Fault}", fault);
             var checksWithStandby = 0;
             do
             {
@@ -65,8 +65,8 @@ internal sealed class DatabaseWatcher(HubRole hub, ActorSystem system) : Backgro
 
     private void HandOver(Fault cause)
     {
-        system.Log.Error("This node leads the hub but cannot reach the database, while another node can. It leaves the "
-            + "cluster so that the other node takes over, and can start again once it reaches the database");
+        system.Log.Error("This node leads the hub but cannot reach the database, while another node can. It is leaving "
+            + "the cluster so that the other node can take over, and can start again once it reaches the database");
         hub.Nodes.AnnounceDeparture(new Fault(
             cause.Number, "It led the hub, and left the cluster because only it could not reach the database.",
             cause.Where, "Repair that machine's connection to the database. The node then starts again."));

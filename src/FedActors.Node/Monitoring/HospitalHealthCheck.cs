@@ -21,14 +21,15 @@ internal sealed class HospitalHealthCheck(
             faults.Add(unreachable);
         else if (WaitsTooLongForWitnesses())
             faults.Add(new Fault(HospitalFaults.WitnessesUnheard,
-                "The hub has not shown this node the heads of its records, so the node answers no job.", "",
+                "The hub has not shown this node the heads of its records, so the node will not take part in "
+                    + "any job.", "",
                 "Ask the hub's operator whether this hospital is suspended, and whether the hub can write its "
                     + "database."));
         // The fault's own text is about a hub.
         if (await DatabaseProbe.FindFaultAsync(hospital.Database, system, cancellationToken) is { } problem)
             faults.Add(new Fault(
                 problem.Number, "This hospital's database cannot be read or written.", "node.storage",
-                "Read the node's log. The hospital takes part again once the database can be written."));
+                "Read the node's log. The hospital will take part again once the database can be written."));
         var studyLog = hospital.StudyLog.Read();
         if (studyLog.Damage is { } damage)
             faults.Add(damage);

@@ -25,10 +25,10 @@ internal sealed class WaitingApprovals(NodeOptions node, TimeProvider clock) : I
         var name = review.Plan.Name;
         if (review.NeedsDecision)
             yield return new Alert(Study, name, review.Study.Versions[^1].At,
-                $"Study {name} of {review.Study.Newest.Author} is waiting for the data officer. {advice}");
+                $"Study '{name}', proposed by {review.Study.Newest.Author}, is waiting for the data officer. {advice}");
         foreach (var job in review.WaitingJobs)
             yield return new Alert(Job, job.Name, job.ReceivedAt,
-                $"Job {job.Name} of {job.Signed.Author} is waiting for the data officer. {advice}");
+                $"Job {job.Name}, submitted by {job.Signed.Author}, is waiting for the data officer. {advice}");
         foreach (var job in review.HeldJobs)
             yield return new Alert(Job, job.Name, job.Held!.At,
                 $"The result of job {job.Name} is waiting for the data officer. {advice}");

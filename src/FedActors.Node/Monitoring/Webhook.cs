@@ -32,7 +32,7 @@ internal sealed class Webhook(
             if (failure is not null && failure != lastFailure)
                 log.LogWarning("{Fault}", new Fault(NodeFaults.WebhookFailed,
                     $"The node cannot send to its webhook: {failure}.", "node.webhook",
-                    "The node retries every minute."));
+                    "The node will retry every minute."));
             lastFailure = failure;
             await Task.Delay(failure is null ? Pause : PauseAfterFailure, clock, stoppingToken);
         }

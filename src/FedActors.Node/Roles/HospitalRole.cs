@@ -271,7 +271,7 @@ internal sealed class HospitalRole : INodeRole
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log.Warning("This hospital cannot keep its copy of the result of job {Job}: {Reason}", job, e.Message);
+            _log.Warning("This hospital could not save its copy of the result of job {Job}: {Reason}", job, e.Message);
         }
     }
 
@@ -303,7 +303,7 @@ internal sealed class HospitalRole : INodeRole
     {
         var ledger = PrivacyLedgerFile.Open(path, policy.Scope, isFlushed: true, out var refusal);
         if (refusal is not null)
-            _log.Error("Every job with differential privacy is declined: {Refusal} {Fix} The ledger is {Ledger}",
+            _log.Error("Every job with differential privacy will be declined: {Refusal} {Fix} The ledger is {Ledger}",
                 refusal, refusal.Fix, path);
         if (ledger is not null)
             RecordLedgerInStudyLog(ledger.Ledger, path);

@@ -34,7 +34,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
 
     private static readonly Fault AboveLimitFault = new(JobFaults.FilesAboveLimit,
         "The files of this author's unapproved jobs exceed maximum-unapproved-files in this hospital's policy.", "",
-        "They arrive when the data officer raises that limit, or approves a job that has no script.");
+        "They will be downloaded when the data officer raises that limit, or approves a job that has no script.");
 
     private readonly FileStore _store = new(hospital.Started.Data);
     private readonly JobFolder _jobs = new(Path.Combine(hospital.Started.Data, JobFolder.Name));
@@ -95,7 +95,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                log.Error("Job files cannot be stored: {Reason}", e.Message);
+                log.Error("Could not store job files: {Reason}", e.Message);
             }
         }
     }
@@ -165,8 +165,8 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             {
                 if (await _store.ReceiveAsync(job.Study, file, part => FetchPartAsync(job, file, part)))
                 {
-                    log.Info(LogEvents.Transfer + " The file {File} of job {Job} has arrived, with {Bytes} bytes",
-                        file.Name, job.FullName, file.Bytes);
+                    log.Info(LogEvents.Transfer + " Received the file '{File}' for job {Job} ({Bytes} bytes)",
+                        file.Name, job.FullName, FormattableString.Invariant($"{file.Bytes:#,0}"));
                     Wake();
                     return;
                 }
@@ -174,7 +174,7 @@ internal sealed class JobPreparation(HospitalRole hospital, HubClient hub, TimeP
             catch (Exception e) when (e is HubException or IOException or UnauthorizedAccessException)
             {
                 if (problem != e.Message)
-                    log.Warning("The file {File} of job {Job} cannot be fetched now: {Reason}",
+                    log.Warning("Could not download the file '{File}' for job {Job}: {Reason}",
                         file.Name, job.FullName, e.Message);
                 problem = e.Message;
             }

@@ -33,13 +33,14 @@ internal sealed class JoinDeadline : ReceiveActor, IWithTimers
         {
             if (!_cluster.State.Members.IsEmpty)
                 return;
-            _log.Warning("No earlier node of cluster.nodes has started the hub, so this node tries to start it");
+            _log.Warning("No node listed earlier in cluster.nodes has started the hub, so this node is trying to "
+                + "start it");
             _cluster.JoinSeedNodes([_cluster.SelfAddress, .. _cluster.Settings.SeedNodes.Remove(_cluster.SelfAddress)]);
         });
         Receive<Missed>(_ =>
         {
             _log.Warning("This node did not join the hub's other nodes within {Seconds} s. They cannot be reached, or "
-                + "too few of them are running. The node stops and must be started again", timeout.TotalSeconds);
+                + "too few of them are running. The node is shutting down and must be restarted", timeout.TotalSeconds);
             Context.System.Terminate();
         });
         Receive<ClusterEvent.IMemberEvent>(change =>
@@ -81,7 +82,7 @@ internal sealed class JoinDeadline : ReceiveActor, IWithTimers
         else if (_coordinators.Remove(change.Member.UniqueAddress) && _coordinators.Count == 0)
         {
             _log.Warning("All nodes of the hub have left the cluster, or the cluster has removed this node. It must "
-                + "reach every seed node, and they must reach it. It stops and must be started again");
+                + "reach every seed node, and they must reach it. It is shutting down and must be restarted");
             Context.System.Terminate();
         }
     }

@@ -26,7 +26,7 @@ internal sealed class PolicyWatcher(string path, HospitalPrivacyOptions first, I
                 return _current;
             _current = Parse();
             if (_current.PolicyFault is { } fault)
-                log.Error("This hospital releases nothing until its policy file is corrected: {Fault}", fault);
+                log.Error("This hospital will release nothing until its policy file is corrected: {Fault}", fault);
             else if (_hasRead)
                 log.Info("The policy in {File} has changed and is now in effect", path);
             _text = text;

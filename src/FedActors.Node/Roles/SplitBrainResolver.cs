@@ -53,9 +53,9 @@ internal sealed class SplitBrainResolver : ReceiveActor, IWithTimers
         foreach (var index in DowningPolicy.Decide([.. observed], self, _stableAfter))
         {
             if (index == self)
-                _log.Warning("This node cannot reach a majority of the hub's seed nodes, so it stops");
+                _log.Warning("This node cannot reach a majority of the hub's seed nodes, so it is shutting down");
             else
-                _log.Warning("{Node} is removed from the cluster, because {Self} still cannot reach it",
+                _log.Warning("Removing {Node} from the cluster because {Self} still cannot reach it",
                     HubCluster.Describe(members[index]), HubCluster.Describe(members[self]));
             _cluster.Down(members[index].Address);
         }

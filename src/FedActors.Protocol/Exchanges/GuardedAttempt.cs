@@ -94,7 +94,7 @@ public sealed class GuardedAttempt : IDisposable
     public Consistency Answer(Survivors survivors, SigningKey key)
     {
         if (_inbox is null)
-            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub names survivors before this upload.");
+            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub listed the survivors before this upload.");
         RequireEnough(survivors.Hospitals, _inbox.Dealers);
         if (!_survivors.IsEmpty && !_survivors.SequenceEqual(survivors.Hospitals))
             throw SumFaults.Refuse(SumFaults.SecaggEquivocation, "The hub sent two lists of survivors.");
@@ -107,7 +107,8 @@ public sealed class GuardedAttempt : IDisposable
     public UnmaskResponse Answer(UnmaskRequest request, Roster roster)
     {
         if (_survivors.IsEmpty)
-            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch, "The hub asks for shares before it names survivors.");
+            throw SumFaults.Refuse(SumFaults.SecaggViewMismatch,
+                "The hub asked for shares before listing the survivors.");
         var dealers = _inbox!.Dealers;
         var sets = ComputeConsistencyHash(View, dealers, _survivors);
         var signers = request.Signatures.Where(signed => HospitalSet.Contains(_survivors, signed.Hospital))

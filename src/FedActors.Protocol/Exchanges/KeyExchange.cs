@@ -144,7 +144,7 @@ public sealed class KeyExchange : IDisposable
             throw SumFaults.Refuse(
                 SumFaults.SecaggBadSignature, $"{envelope.From} has not signed its keys for this key generation.");
         if (envelope.Ciphertext.Length != MlKem.CiphertextSize)
-            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {envelope.From} has a wrong length.");
+            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"The ciphertext of {envelope.From} has the wrong length.");
         var pair = _pairs[envelope.From];
         pair.Received = _key.Decapsulate(envelope.Ciphertext);
         using var boxKey = pair.DeriveEnvelopeKey(generation, pair.Received, envelope.From, self.Hospital);
@@ -177,7 +177,7 @@ public sealed class KeyExchange : IDisposable
         var keys = _pairs[first.From].Keys!;
         using var last = keys.Length < SecretKey.Size ? null : SecretKey.Copy(keys[^SecretKey.Size..]);
         if (last?.ComputeKeyId() != first.KeyId || jobKeys.Find(first.KeyId) is not null)
-            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"{first.From} has not sent the new key that it names.");
+            throw SumFaults.Refuse(SumFaults.SecaggBadKey, $"{first.From} has not sent the new key that it refers to.");
         return first.KeyId;
     }
 

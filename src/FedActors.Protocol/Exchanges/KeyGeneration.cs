@@ -69,7 +69,7 @@ public sealed class KeyGeneration : IDisposable
             throw SumFaults.Refuse(SumFaults.SecaggStaleRound, "The offer's serial is used, or too far ahead.");
         if (!HospitalSet.IsSortedSubset(offer.Invited, Members) || !HospitalSet.Contains(offer.Invited, _self))
             throw SumFaults.Refuse(
-                SumFaults.SecaggNotInvited, "The offer invites other hospitals than the key generation has.");
+                SumFaults.SecaggNotInvited, "The offer invites different hospitals from those in the key generation.");
     }
 
     /// <summary>Derives the keys of an attempt, and wipes its links and all before them.</summary>

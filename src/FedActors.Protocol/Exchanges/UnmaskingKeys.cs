@@ -78,7 +78,7 @@ public sealed record UnmaskingKeys(
                 return found;
         }
         var name = Dealers[dealer].Hospital;
-        throw SumFaults.Refuse(SumFaults.SecaggShareUnrecoverable, $"A secret of {name} does not come out of "
+        throw SumFaults.Refuse(SumFaults.SecaggShareUnrecoverable, $"A secret from {name} cannot be reconstructed from "
             + $"{Responses.Length} shares. {name} has dealt wrong ones, or other hospitals have released wrong ones.");
     }
 

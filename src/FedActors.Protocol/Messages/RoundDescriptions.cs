@@ -21,7 +21,7 @@ public static class RoundDescriptions
         RoundPhase.Commit => "saving the sum",
         RoundPhase.Signing => "collecting signatures on the result",
         RoundPhase.Closed => "closed",
-        RoundPhase.Aborted => "over without a sum",
+        RoundPhase.Aborted => "ended without a sum",
         _ => throw new ArgumentOutOfRangeException(nameof(phase), phase, "No such phase."),
     };
 
@@ -36,7 +36,7 @@ public static class RoundDescriptions
         DropReason.Refused => ("Its own rules or its data do not fit this job.",
             "The detail begins with an error number. Look it up in docs/reference/errors.md to see what to change. "
                 + RetryAdvice),
-        DropReason.CannotCatchUp => ("It lacks an earlier sum or its key, so it is out of this job.",
+        DropReason.CannotCatchUp => ("It lacks an earlier sum or its key, so it can no longer take part in this job.",
             "See FA-5029 in docs/reference/errors.md."),
         DropReason.Malformed => ("It sent a message that the protocol does not allow.",
             "Check that it runs the same version as the hub. If it does, report the bug. If the detail begins with an "
@@ -51,11 +51,11 @@ public static class RoundDescriptions
         DropReason.NotApproved => ("It has not approved this job, or it has left the study.",
             "'study show' gives each hospital's answer. Ask its data officer."),
         DropReason.ApprovalPending => ("The job is waiting for its data officer.",
-            "'study show' gives each hospital's answer. The hospital takes part again when its officer has acted."),
+            "'study show' gives each hospital's answer. The hospital will take part again when its officer has acted."),
         DropReason.StateNotKept => ("It could not write its records, so it sent no update.",
             "Check the free space and the permissions of its data folder."),
         DropReason.Failed => ("Its script, network or node failed.",
-            "See the detail, and ask for its log. The next aggregation asks the hospital again."),
+            "See the detail, and ask for its log. The next aggregation will invite the hospital again."),
         DropReason.NeedsKeys => ("It was restarted or, more rarely, the study's members or data have changed.",
             "No action is needed, because it rejoins the job automatically. If nobody restarted it, read its log."),
         DropReason.Rejected => ("It rejected a sum that failed its check.",
@@ -63,7 +63,8 @@ public static class RoundDescriptions
         DropReason.Done or DropReason.OtherDraw => ("It expected a different aggregation from most other hospitals.",
             "Check that it runs the same version as the others."),
         DropReason.Held => ("It does not sign or release the result yet.", "See FA-5031 in docs/reference/errors.md."),
-        DropReason.BudgetReserved => ("It keeps the rest of its privacy budget for another job that asked first.",
+        DropReason.BudgetReserved => ("It has reserved the rest of its privacy budget for another job that "
+            + "asked first.",
             "Nothing was charged. The next attempt shows whether the other job has used that budget."),
         DropReason.ReserveSpent => ("Failed attempts have used up the job's reserve at this hospital.",
             "If the job fails, submit it under another name, with a higher job.privacy.spare."),

@@ -46,7 +46,7 @@ public sealed class JobKeys : IDisposable
     public void Import(ReadOnlySpan<byte> keys, int latestEnd = NoEnd)
     {
         if (keys.Length % EntrySize != 0)
-            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "A list of job keys has a wrong length.");
+            throw SumFaults.Refuse(SumFaults.SecaggMalformed, "A list of job keys has the wrong length.");
         for (; !keys.IsEmpty; keys = keys[EntrySize..])
             Merge(keys[..SecretKey.Size], BinaryPrimitives.ReadInt32LittleEndian(keys[SecretKey.Size..]), latestEnd);
     }

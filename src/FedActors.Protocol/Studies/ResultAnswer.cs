@@ -38,7 +38,7 @@ public sealed record ResultAnswer(
     public static string Describe(ResultVerdict verdict) => verdict switch
     {
         ResultVerdict.Computed => "computed this result",
-        ResultVerdict.Differs => "computed another result",
+        ResultVerdict.Differs => "computed a different result",
         _ => "has not signed",
     };
 

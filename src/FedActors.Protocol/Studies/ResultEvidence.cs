@@ -61,7 +61,7 @@ public sealed record ResultEvidence(
             return null;
         var names = string.Join(", ", List(ResultVerdict.Differs));
         return new Fault(StudyFaults.ResultDisputed,
-            $"{names} computed another result. {UntrustedText.Sanitize(first.Detail)}", "",
+            $"{names} computed a different result. {UntrustedText.Sanitize(first.Detail)}", "",
             "Do not use the result. Check that all hospitals run the same version of FedActors. If they do, tell the "
             + "federation's office.");
     }

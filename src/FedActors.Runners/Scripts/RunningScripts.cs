@@ -94,7 +94,7 @@ internal sealed class RunningScripts(RunnerOptions settings)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            settings.Log($"The folder of an idle training script cannot be used: {e.Message}");
+            settings.Log($"Could not use the folder of an idle training script: {e.Message}");
         }
     }
 

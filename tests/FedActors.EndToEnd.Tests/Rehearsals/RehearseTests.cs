@@ -151,7 +151,7 @@ public sealed class RehearseTests
         // Three hospitals get two sums, and send two updates. One of them sends the model.
         Assert.That(transfers.Select(name => finished.Count(line => line.Contains(name, StringComparison.Ordinal))),
             Is.EqualTo([1, 7, 6, 1]), progress);
-        Assert.That(progress.Split("has arrived, with 44000000 bytes"), Has.Length.EqualTo(1 + 3), progress);
+        Assert.That(progress.Split("(44,000,000 bytes)"), Has.Length.EqualTo(1 + 3), progress);
         var database = Directory.GetFiles(job.PathOf("out", "nodes", "hub"), "state.db*", SearchOption.AllDirectories);
         // The hub keeps the result, and the initial weights of a planned job.
         Assert.That(database.Sum(file => new FileInfo(file).Length) / (double)numbers.Length, Is.InRange(2, 2.2));

@@ -28,7 +28,7 @@ public sealed class DatabaseOutageTests
         await noticed;
         foreach (var command in (string[][])[["job", "list"], ["rounds", "explain"]])
             Assert.That(() => $"{Fedactors.RunHere([.. command, "--node", $"127.0.0.1:{port}"])}",
-                Does.Contain("The hub's database does not answer.").After(60_000, 250), command[0]);
+                Does.Contain("The hub's database is not responding.").After(60_000, 250), command[0]);
         // This delay is the outage under test, not a wait for some event.
         await Task.Delay(TimeSpan.FromMinutes(1));
         server.Restart();

@@ -17,7 +17,7 @@ public sealed class FullDiskTests : SharedNodes
     [Test]
     [Order(1)]
     public Task A_hubs_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room() =>
-        FillAndFreeAsync("hub", "database or disk is full", "journal refused a write");
+        FillAndFreeAsync("hub", "database or disk is full", "Could not write to the");
 
     [Test]
     public Task A_hospitals_full_disk_loses_nothing_and_the_job_goes_on_once_there_is_room() =>

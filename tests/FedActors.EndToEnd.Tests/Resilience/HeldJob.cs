@@ -58,7 +58,7 @@ public sealed class HeldJob
     {
         _federation.Brake.HoldAt(Round, hospital: hospital);
         foreach (var other in _federation.Hospitals.Except([hospital]))
-            await _federation.WhoSaysAsync($"{other} trained {FullName}#{Round}", other);
+            await _federation.WhoSaysAsync($"{other} computed its update for {FullName}#{Round}", other);
     }
 
     /// <summary>The node of the hub that has opened the held round.</summary>
@@ -79,7 +79,7 @@ public sealed class HeldJob
     public Task FinishAsync()
     {
         _federation.Brake.Release();
-        return _federation.WhoSaysAsync($"Job {FullName} is done after {Rounds} aggregations", _federation.Hubs);
+        return _federation.WhoSaysAsync($"Job {FullName} finished after training round {Rounds}", _federation.Hubs);
     }
 
     /// <summary>Finishes a job without noise. The hub must have committed each round once.</summary>

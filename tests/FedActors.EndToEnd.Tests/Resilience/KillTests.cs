@@ -95,7 +95,7 @@ public sealed class KillTests : SharedNodes
     public async Task A_restarted_hospital_reports_the_restored_ledger_of_another_hospital_to_a_new_hub()
     {
         await Federation.SubmitAsync("first", Noise);
-        await Federation.WhoSaysAsync("Job study.first is done", "hub");
+        await Federation.WhoSaysAsync("Job study.first finished", "hub");
         await Federation.KillAsync(Federation.Nodes);
 
         // After these steps, only berlin knows the last position of madrid's ledger.

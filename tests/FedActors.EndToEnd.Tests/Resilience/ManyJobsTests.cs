@@ -47,7 +47,7 @@ public sealed class ManyJobsTests : SharedNodes
         foreach (var (name, keys) in ShortJobs)
         {
             await Federation.SubmitAsync($"{name}-alone", keys);
-            await HubSaysAsync($"Job study.{name}-alone is done");
+            await HubSaysAsync($"Job study.{name}-alone finished");
             Assert.That(ExportWithoutName(name), Is.EqualTo(ExportWithoutName($"{name}-alone")));
         }
     }
@@ -104,7 +104,7 @@ public sealed class ManyJobsTests : SharedNodes
                 foreach (var name in names)
                     await Federation.SubmitAsync(name);
                 foreach (var name in names)
-                    await HubSaysAsync($"Job study.{name} is done");
+                    await HubSaysAsync($"Job study.{name} finished");
             }
             return watch.Elapsed;
         }
@@ -123,7 +123,7 @@ public sealed class ManyJobsTests : SharedNodes
         {
             await Federation.SubmitAsync($"ended-{number}");
             Ask("job", "abort", $"ended-{number}");
-            await HubSaysAsync($"Job study.ended-{number} is aborted");
+            await HubSaysAsync($"Job study.ended-{number} was aborted");
         }
         var full = await MeasureMedianStartAsync();
 
@@ -163,7 +163,7 @@ public sealed class ManyJobsTests : SharedNodes
     private async Task StartHubAsync()
     {
         Federation.Start("hub");
-        await HubSaysAsync("The management endpoint listens");
+        await HubSaysAsync("The management endpoint is listening");
         Assert.That(() => Fedactors.RunHere("hospitals", "list", "--node", Endpoint).ExitCode,
             Is.Zero.After(3).Minutes.PollEvery(50).MilliSeconds, "The hub did not become ready.");
     }

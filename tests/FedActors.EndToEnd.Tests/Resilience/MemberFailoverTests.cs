@@ -33,7 +33,7 @@ public sealed class MemberFailoverTests() : ClusterNodes(members: SmallFederatio
         var identity = Federation.Office.Enrol(Protocol.Identity.Role.Operator, "operator");
         Assert.That(() => Fedactors.RunHere("cluster", "show", "--identity", identity).Output,
             Does.Contain("missing").After(1).Minutes.PollEvery(500).MilliSeconds);
-        Assert.That(Federation.HeardOf("berlin"), Does.Contain("cannot reach its hub"));
+        Assert.That(Federation.HeardOf("berlin"), Does.Contain("cannot reach the hub"));
         foreach (var actor in (string[])["Coordinator", "RoundSupervisor", "HospitalAgent", "SecureAggregator"])
             Assert.That(Federation.Heard, Does.Contain($"info [{actor}] "));
     }

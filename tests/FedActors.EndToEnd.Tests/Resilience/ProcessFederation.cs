@@ -169,7 +169,7 @@ public sealed class ProcessFederation(
         foreach (var hub in clustered)
             await WhoSaysAsync(IsUp, hub);
         foreach (var hospital in absent.Except(Hubs))
-            await WhoSaysAsync("is attached to its hub", hospital);
+            await WhoSaysAsync($"{hospital} connected to the hub", hospital);
     }
 
     /// <summary>Waits until one of the nodes has logged the text, and returns its name. Earlier lines count.</summary>
@@ -314,7 +314,7 @@ public sealed class ProcessFederation(
 
         void Receive(LocalNode node, string line)
         {
-            if (line.Contains("is committed", StringComparison.Ordinal))
+            if (line.Contains("Committed aggregation", StringComparison.Ordinal))
                 Interlocked.Increment(ref committed);
             if (asked.Contains(node.Name) && line.Contains(text, StringComparison.Ordinal))
                 found.TrySetResult(node.Name);

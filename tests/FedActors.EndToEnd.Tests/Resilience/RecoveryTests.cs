@@ -29,14 +29,14 @@ public sealed class RecoveryTests
         {
             federation.Brake.HoldAt(round + 1);
             for (var next = Math.Min(round, 100); next <= round; next += 100)
-                await federation.WhoSaysAsync($"Aggregation {next} is committed", "hub");
+                await federation.WhoSaysAsync($"Committed aggregation {next} with", "hub");
             await federation.EndAsync("hub", "KILL");
             var rounds = federation.Count("round-committed/1", "small");
             var watch = Stopwatch.StartNew();
             federation.Start("hub");
-            await federation.WhoSaysAsync("hospitals attached", "hub");
+            await federation.WhoSaysAsync("Started job", "hub");
             var attached = watch.Elapsed;
-            await federation.WhoSaysAsync("is open for", "hub");
+            await federation.WhoSaysAsync("Opened aggregation", "hub");
             TestContext.Progress.WriteLine(
                 $"After {rounds} rounds: {watch.Elapsed.TotalSeconds:F2} s from the start of the process to the next "
                     + $"round, of which {(watch.Elapsed - attached).TotalSeconds:F2} s after the hospitals were there "

@@ -102,8 +102,8 @@ public sealed class FaultSimulatorTests
 
         var run = Run(1, scenario, lines.Add);
 
-        var round = lines.SkipWhile(line => !line.Contains("Aggregation 1 is committed"))
-            .TakeWhile(line => !line.Contains("Aggregation 2 is committed")).ToList();
+        var round = lines.SkipWhile(line => !line.Contains("Committed aggregation 1 with"))
+            .TakeWhile(line => !line.Contains("Committed aggregation 2 with")).ToList();
         var toHospitals = round.Where(line => line.Contains("/agent gets") && line.Contains(" from hub"));
         var toHub = round.Where(line => line.Contains(" hub1/") && line.EndsWith("/agent", StringComparison.Ordinal));
         Assert.That(toHospitals, Has.Exactly(4).Items.And.All.Contains("gets Offered"));
@@ -310,7 +310,7 @@ public sealed class FaultSimulatorTests
         for (var write = writes / 3; write < writes / 3 + 8; write++)
             Run(1, scenario with { FatalWrite = write }, lines.Add);
 
-        Assert.That(lines, Has.Some.Contains("hub1 is killed").And.None.Contains("because the hub has ended it"));
+        Assert.That(lines, Has.Some.Contains("hub1 is killed").And.None.Contains("because the hub ended it"));
     }
 
     // In these runs, a restarted hub ends a job whose attempt is open.

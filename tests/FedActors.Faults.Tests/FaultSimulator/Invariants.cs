@@ -222,7 +222,8 @@ internal sealed class Invariants(FaultSimulator world)
     public void CheckWarningOfSession(string text)
     {
         Require(world.HasHadFaults, $"A session has trouble without a fault: {text}");
-        Require(!text.Contains("in the name of", StringComparison.Ordinal), $"An honest message is refused: {text}");
+        Require(!text.Contains("claiming to be from", StringComparison.Ordinal),
+            $"An honest message is refused: {text}");
     }
 
     /// <summary>The last fault is long ago.</summary>

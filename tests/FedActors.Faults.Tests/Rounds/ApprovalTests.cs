@@ -480,8 +480,8 @@ public sealed class ApprovalTests : IDisposable
     [TestCase("formula = \"x ~ high * y\", population = many", null)]
     [TestCase("formula = \"x ~ y:I(x > 5)\", where = \"x >= 4\"", null)]
     [TestCase("formula = \"x ~ own\", variables.own.is = \"x > 7\"", null)]
-    [TestCase("formula = \"x ~ 1\", by-hospital = on", "figures of single hospitals")]
-    [TestCase("formula = \"x ~ 1\", participation.minimum = 3", "may lack a hospital")]
+    [TestCase("formula = \"x ~ 1\", by-hospital = on", "per-hospital figures")]
+    [TestCase("formula = \"x ~ 1\", participation.minimum = 3", "must include every hospital")]
     public void Exploring_runs_any_question_about_the_columns_at_once_and_says_what_else_needs_a_decision(
         string keys, string? excess)
     {
@@ -725,7 +725,7 @@ public sealed class ApprovalTests : IDisposable
 
         Assert.That(Judge.Evaluate(second).Verdict, Is.EqualTo(Verdict.Approved));
         Begin(second);
-        Assert.That(Ask(Submit("planned.run3", Describe)).Reason, Does.Contain("Exploring waits"));
+        Assert.That(Ask(Submit("planned.run3", Describe)).Reason, Does.Contain("Exploratory jobs must wait"));
     }
 
     [Test]

@@ -36,6 +36,6 @@ public sealed class PrivateLogTests() : PrivateConsortiumTest("akka.loglevel = D
         Told.OfType<LogEvent>().Where(
             log => $"{log.LogClass.Namespace}".StartsWith("FedActors", StringComparison.Ordinal))
             .Select(log => $"{log.LogLevel()} {log.LogClass.Name}: {log.Message}".Replace(job, "JOB"))
-            .Select(line => Regex.Replace(line, "until .*|have spent .*|link .*", "")),
+            .Select(line => Regex.Replace(line, "deadline of .*|spent by all jobs: .*|link: .*", "")),
         StringComparer.Ordinal);
 }

@@ -178,7 +178,7 @@ public sealed class PrivateRoundTests : IDisposable
 
         Run(plan, Site(Ledger(), SecureRandomSource.Instance));
 
-        Assert.That(_log.Single(line => line.Template.Contains("shortened")).Values, Does.Contain("weights"));
+        Assert.That(_log.Single(line => line.Template.Contains("scaled down")).Values, Does.Contain("weights"));
     }
 
     private static SmallJob Plan(PrivacyMode mode, double epsilon = 2) => TestPlans.Small()

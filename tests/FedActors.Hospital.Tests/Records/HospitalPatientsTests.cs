@@ -76,7 +76,7 @@ public sealed class HospitalPatientsTests
         Assert.That(
             () => Trained(plan), Refused("the one used at the node's last start", "privacy new-population"));
         File.WriteAllText(key, "no key");
-        Assert.That(() => Trained(plan), Refused("does not hold a holdout key", "backup"));
+        Assert.That(() => Trained(plan), Refused("does not contain a holdout key", "backup"));
         File.WriteAllText(key, kept);
         Assert.That(Trained(plan), Is.EquivalentTo(trained));
     }

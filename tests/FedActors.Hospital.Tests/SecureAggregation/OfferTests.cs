@@ -261,8 +261,8 @@ public sealed class OfferTests
 
         Assert.That(hub[0].Log.Select(line => line.Template), Is.EqualTo((string[])
         [
-            "Job {Job} is offered to {Hospital}: {Work}, noise: {Noise}", "{Hospital} takes part in job {Job}",
-            "{Hospital} trained {RoundId}", "{Hospital} trained {RoundId}",
+            "Job {Job} was offered to {Hospital}: {Work}, noise: {Noise}", "{Hospital} is taking part in job {Job}",
+            "{Hospital} computed its update for {RoundId}", "{Hospital} computed its update for {RoundId}",
         ]));
     }
 

@@ -82,9 +82,9 @@ public sealed class RoundReportTests
             Progress = new JobPace(11, Now, TimeSpan.FromSeconds(2)),
         };
         Assert.That(List(job, Now.AddMinutes(5)),
-            Does.Contain("training round 12 of at most 60 for 5 min, 2.0 s a round"));
+            Does.Contain("training round 12 of at most 60 for 5 min, 2.0 s per round"));
         Assert.That(List(job with { Stage = JobStage.Done }, Now),
-            Does.Contain("11 training rounds, 2.0 s a round"));
+            Does.Contain("11 training rounds, 2.0 s per round"));
         Assert.That(List(Job("first", JobStage.Waiting), Now), Does.Not.Contain("round"));
     }
 

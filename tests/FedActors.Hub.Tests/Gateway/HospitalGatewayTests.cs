@@ -151,7 +151,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
 
         // The minute's first line said that berlin is attached.
         var last = (Warning)warnings.ReceiveN(GatewayMachine.LinesPerMinute - 1).Last();
-        Assert.That($"{last.Message}", Does.Contain("berlin").And.Contain("leaves out similar lines"));
+        Assert.That($"{last.Message}", Does.Contain("berlin").And.Contain("Similar lines will be suppressed"));
         warnings.ExpectNoMsg(TimeSpan.Zero);
     }
 

@@ -25,7 +25,7 @@ public sealed class ChangedJournalTests
 
         Execute(database, "UPDATE journal SET message = CAST(replace(message, 'two', 'six') AS BLOB)");
         Assert.That(await ReasonsAsync(database),
-            Does.StartWith("FA-3004: the journal of scheduler cannot be read from event 2 onwards: "));
+            Does.StartWith("FA-3004: could not read the journal of scheduler from event 2 onwards: "));
 
         Execute(database, "UPDATE journal SET message = CAST(replace(message, 'six', 'two') AS BLOB)");
         Assert.That(await ReasonsAsync(database), Is.EqualTo("one, two, three"));

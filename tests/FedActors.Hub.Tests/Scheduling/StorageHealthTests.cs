@@ -21,7 +21,7 @@ public sealed class StorageHealthTests : ActorTest
         Assert.That(StorageHealth.CreateFault(new IOException("No space left on device")).Number,
             Is.EqualTo(InfrastructureFaults.DiskLow));
         Assert.That(StorageHealth.CreateFault(new System.Net.Sockets.SocketException(111)).ToString(),
-            Does.Contain("does not answer").And.Contain("Start the database"));
+            Does.Contain("is not responding").And.Contain("Start the database"));
         Assert.That(StorageHealth.CreateFault(new SqliteException("attempt to write a readonly database", 8)).What,
             Does.Contain("readonly"));
     }

@@ -78,7 +78,7 @@ public sealed class DoctorTests : IAsyncDisposable
         var refused = Of(await Examine(file), "access to the hub");
 
         Assert.That((refused.Health, refused.Code), Is.EqualTo((Health.Fail, "FA-7171")));
-        Assert.That(refused.What, Does.Contain("Another server answers in place of the hub"));
+        Assert.That(refused.What, Does.Contain("Another server responded instead of the hub"));
     }
 
     [Test]

@@ -54,7 +54,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
 
         Assert.That(ExpectMsg<CommandResponse>().Msg, Does.StartWith("This is job small."));
         Assert.That(ExpectMsg<CommandResponse>().Msg,
-            Does.StartWith("Aggregation 1 is committed: 2 hospitals in, 0 out"));
+            Does.StartWith("Aggregation 1 committed: 2 hospitals included, 0 dropped"));
         Assert.That(ExpectMsg<CommandResponse>(), Is.EqualTo(new CommandResponse("Job small: done, its model", false)));
         Assert.That(ExpectMsg<CommandResponse>().Final, Is.True);
     }

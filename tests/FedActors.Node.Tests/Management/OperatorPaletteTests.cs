@@ -80,7 +80,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
 
         await Submit(hub, _federation.WriteJob("later"));
         await foreach (var reply in Run(hub, "rounds watch", null, ("job", "later")))
-            if (reply.Text.Contains("is committed", StringComparison.Ordinal))
+            if (reply.Text.Contains(" committed: ", StringComparison.Ordinal))
                 break;
         Assert.That((await One(hub, "audit verify", null, ("link", link))).Text,
             Does.Contain("Job study.later: all").And.Contain("job study.small is unchanged up to aggregation 9"));
@@ -109,7 +109,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         // The held round is offered again after each deadline, until rome is invited too.
         await _federation.Brake.WhenHeldAsync(hospital: "rome");
         _federation.Brake.HoldAt(10);
-        await WatchUntil("4 hospitals in");
+        await WatchUntil("4 hospitals included");
 
         await One(hub, "job abort", "small");
         await hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), _timeout.Token);
@@ -169,7 +169,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             await _federation.StartHospital(hospital);
         await foreach (var reply in Run(hub, "rounds watch", null, ("job", "first")))
         {
-            if (reply.Text.Contains("is committed", StringComparison.Ordinal))
+            if (reply.Text.Contains(" committed: ", StringComparison.Ordinal))
                 await One(hub, "job abort", "first", ("reason", "wrong scaling"));
         }
 

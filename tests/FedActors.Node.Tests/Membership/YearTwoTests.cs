@@ -83,11 +83,11 @@ public sealed class YearTwoTests : IAsyncDisposable
         _clock.Ahead = TimeSpan.FromDays(320);
         var hub = await StartHubAsync();
         var berlin = await StartHospitalAsync("berlin");
-        await NodeHistory.WaitFor(berlin, "keeps trying. FA-7200");
+        await NodeHistory.WaitFor(berlin, "keep trying. FA-7200");
         Assert.That(Run($"datasets list --identity {Office.Researcher}"), Is.EqualTo("2 FA-7200"));
 
         Visit();
-        await NodeHistory.WaitFor(berlin, "is attached to its hub");
+        await NodeHistory.WaitFor(berlin, "berlin connected to the hub");
         _nodes.Remove(hub);
         await hub.DisposeAsync();
         _clock.Ahead = TimeSpan.FromDays(400);
@@ -104,7 +104,7 @@ public sealed class YearTwoTests : IAsyncDisposable
         var job = _federation.WriteJob();
         await StartHubAsync($"cluster {{ nodes = [\"{seed}\"], self = \"{seed}\", hospitals = [paris] }}");
         var berlin = await StartHospitalAsync("berlin");
-        await NodeHistory.WaitFor(berlin, "is attached to its hub");
+        await NodeHistory.WaitFor(berlin, "berlin connected to the hub");
         await _federation.Study.ProposeAsync();
 
         for (var day = 90; day < 3 * 365 + 90; day += 90)

@@ -66,7 +66,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
     public async Task A_node_that_has_resigned_does_not_try_to_lead_again()
     {
         _claim = () => throw new SqliteException("The database is away.", 14);
-        var failed = LogLine.Of(Sys, "This node cannot claim leadership of the hub: The database is away.");
+        var failed = LogLine.Of(Sys, "This node could not claim leadership of the hub: The database is away.");
         _leader.Tell(new LeaderProtocol.Lead());
         await failed;
         _leader.Tell(new LeaderProtocol.Resign(), TestActor);

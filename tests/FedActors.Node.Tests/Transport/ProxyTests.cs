@@ -57,8 +57,8 @@ public sealed class ProxyTests : IAsyncDisposable
     }
 
     // The variable HTTPS_PROXY can hold a password in this form.
-    [TestCase(true, "has the status 403")]
-    [TestCase(false, "does not answer")]
+    [TestCase(true, "HTTP status 403")]
+    [TestCase(false, "is not responding")]
     public async Task A_fault_names_the_proxy_but_not_its_password(bool isRunning, string expected)
     {
         if (isRunning)
@@ -157,7 +157,7 @@ public sealed class ProxyTests : IAsyncDisposable
         await _federation.Brake.WhenHeldAsync();
         // Two hospitals begin their uploads. The round cannot end without the third.
         _federation.Brake.HoldAt(2, hospital: "paris");
-        await NodeHistory.WaitFor(hospitals[0], "berlin trained study.large#2");
+        await NodeHistory.WaitFor(hospitals[0], "berlin computed its update for study.large#2");
         _proxy!.Kill();
         await _proxy.WaitForExitAsync();
         await StartProxy("");

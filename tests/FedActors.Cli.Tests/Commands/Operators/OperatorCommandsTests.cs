@@ -55,7 +55,7 @@ public sealed class OperatorCommandsTests
             using var listens = new ManualResetEventSlim();
             hub.Said += line =>
             {
-                if (line.Contains("management endpoint listens", StringComparison.Ordinal))
+                if (line.Contains("management endpoint is listening", StringComparison.Ordinal))
                     listens.Set();
             };
             Assert.That(listens.Wait(TimeSpan.FromSeconds(60))

@@ -118,7 +118,7 @@ public sealed class ResultCommandsTests
             () => Export(_office, ResultVerdict.Computed, ResultVerdict.Differs))!;
 
         Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.VerificationFailed));
-        AssertFails(Verify(_office), "FA-8210", "milan computed another result");
+        AssertFails(Verify(_office), "FA-8210", "milan computed a different result");
     }
 
     [Test]
