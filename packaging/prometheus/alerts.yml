@@ -9,7 +9,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not answer. Read the node's log, and start the node again."
+          summary: "{{ $labels.instance }} is not responding. Read the node's log, and start the node again."
       - alert: FedActorsNodeUnwatched
         expr: absent(up{job="fedactors"})
         for: 15m

@@ -415,7 +415,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     {
         var limit = ReadPrivacy()!.Policy.Lifetime;
         var grant = ledger.Grants.Last(grant => grant.Job == offer.Id.Job);
-        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. Releases left in this job's budget: "
+        Log(Severity.Info, "{Hospital} charged {RoundId} to its privacy ledger. Units left in this job's budget: "
             + "{Left} of {Releases}. Epsilon spent by all jobs: {Spent} of {Limit}",
             site.Hospital, offer.Id, grant.RemainingReleases, grant.Terms.Releases,
             NumberText.RoundUp(ledger.Spent.Epsilon, 4),
