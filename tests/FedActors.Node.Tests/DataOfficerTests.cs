@@ -226,7 +226,7 @@ public sealed class DataOfficerTests : IDisposable
         var second = PageSection.Clean($"{ApprovalPage.Create(Officer.Review("trial"))}");
 
         Assert.That(first, Does.Contain(AccessLevelText.SideChannels).And.Not.Contain("UNPLANNED JOBS"));
-        Assert.That(second, Does.Contain(AccessLevelText.SideChannels).And.Contain("access level private")
+        Assert.That(second, Does.Contain(AccessLevelText.SideChannels).And.Contain("access level: private")
             .And.Contain("UNPLANNED JOBS NEW. Up to 3 jobs").And.Contain("Unplanned jobs Now \"3\". Before: \"0\"."));
     }
 

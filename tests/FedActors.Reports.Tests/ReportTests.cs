@@ -80,7 +80,7 @@ public sealed class ReportTests
         Assert.That(ListSections(fitted.Add(own)), Is.EqualTo(
             "estimates figures doses-table privacy methods"));
         Assert.That(ListSections(MadeUpRun.Result with { Analysis = analysis }),
-            Is.EqualTo("quality inputs privacy training methods words"));
+            Is.EqualTo("quality inputs privacy training methods glossary"));
 
         static string ListSections(JobResult result) => string.Join(' ',
             PageText.Parse(Render(result)).Descendants("section").Select(section => section.Attribute("id")!.Value));

@@ -74,7 +74,7 @@ public sealed class OwnAnalysisTests
     [Test]
     public void A_hospital_plans_no_later_exact_sum_without_one_of_the_first_hospitals() =>
         Assert.That(() => _run.PlanRound(AfterFirstSum(), [.. Five[..4]]),
-            Throws.TypeOf<FaultException>().With.Message.Contains("must hold a, b, c, d, e"));
+            Throws.TypeOf<FaultException>().With.Message.Contains("must include a, b, c, d, e"));
 
     [Test]
     public void A_job_with_noise_cannot_have_a_step_without_noise()

@@ -41,9 +41,9 @@ public static class DictionaryDraft
         if (column.DistinctValues.Length > MaxLevels
             || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
             return Invariant(
-                $"'{column.Name}' has {column.DistinctValues.Length:#,0} different words, which suggests names, ids ")
-                + "or "
-                + "numbers with units. Convert or group them in the query, or declare the column in a dictionary.";
+                $"'{column.Name}' has {column.DistinctValues.Length:#,0} distinct text values, which suggests ")
+                + "names, ids or numbers with units. Convert or group them in the query, or declare the column in a "
+                + "dictionary.";
         return null;
     }
 

@@ -129,7 +129,7 @@ internal static class ModelRules
                 "This is too much text for an officer to review.", ScriptFiles.PageRule);
         foreach (var file in ScriptFiles.List(terms).Where(file => ScriptFiles.IsCompiled(file.Name)))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.files",
-                $"No officer could read the module '{ScriptFiles.PathOf(file)}'.",
+                $"A data officer would not be able to read the module '{ScriptFiles.PathOf(file)}'.",
                 "Send its source as a .py file, or have the hospitals install it in their environment.");
         if (!HospitalId.IsPlain(model.Environment))
             yield return SettingFault.Describe(InputFaults.WrongType, "model.environment", "The value is not a plain "
