@@ -90,7 +90,7 @@ public sealed class NewKeyTests : StudyFixture
         await Federation.StartHospital("madrid");
 
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
-        Assert.That(() => $"{Research("job show long")["reason"]}", Does.Contain("key of madrid").After(60_000, 50));
+        Assert.That(() => $"{Research("job show long")["reason"]}", Does.Contain("key for madrid").After(60_000, 50));
         Federation.Brake.Release();
         foreach (var hospital in SmallFederation.Hospitals)
             ApproveNewKeys(hospital);
@@ -111,7 +111,7 @@ public sealed class NewKeyTests : StudyFixture
         ReplaceKey("sam", "new-sam");
 
         Assert.That(ListAnswers, Is.EqualTo("pending pending pending").After(60_000, 50));
-        Assert.That(() => $"{Research("job show model")["reason"]}", Does.Contain("key of sam").After(60_000, 50));
+        Assert.That(() => $"{Research("job show model")["reason"]}", Does.Contain("key for sam").After(60_000, 50));
         Assert.That($"{Research("job show model")["stage"]}", Is.EqualTo("waiting"));
         Federation.Brake.Release();
         foreach (var hospital in SmallFederation.Hospitals)

@@ -56,7 +56,8 @@ public sealed class StudyOnNodesTests : StudyFixture
         Research($"study propose {In("costly.signed")}");
 
         Assert.That(ListAnswers, Is.EqualTo("refused refused refused").After(60_000, 50));
-        Assert.That($"{Research("study show trial")}", Does.Contain($"version 2 of study trial by {author.Name}"));
+        Assert.That(
+            $"{Research("study show trial")}", Does.Contain($"version 2 of study trial, sent by {author.Name}"));
     }
 
     [Test]

@@ -162,7 +162,7 @@ public sealed class CostlyProposalTests
         {
             Assert.That(answer.Verdict, Is.EqualTo(Verdict.Refused), description);
             Assert.That(
-                (string?[])[answer.Reason, hospital.Log[0]], Is.All.Match("(costly|approved) by eve"), description);
+                (string?[])[answer.Reason, hospital.Log[0]], Is.All.Match("(costly|approved)(, sent)? by eve"), description);
             Assert.That(hospital.Relay(request)!.Reason, Is.EqualTo(answer.Reason), description);
         }
         Assert.That(hospital.Looks, Is.EqualTo(looks), $"The hospital has read the request again. {description}");

@@ -164,7 +164,7 @@ public sealed class RehearseTests
         using var job = WithProgram("crashes");
 
         Assert.That(Rehearse(job, exitCode: 1),
-            Does.Contain("exited with code 3").And.Match("FA-4052  .*since .* failed.*failed in round 1"));
+            Does.Contain("exited with code 3").And.Match("FA-4052  .*because .* failed.*failed in round 1"));
         Assert.That(job.PathOf("out", "model.json"), Does.Not.Exist);
     }
 

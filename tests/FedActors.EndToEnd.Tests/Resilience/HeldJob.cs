@@ -63,7 +63,7 @@ public sealed class HeldJob
 
     /// <summary>The node of the hub that has opened the held round.</summary>
     public Task<string> FindLeaderAsync() =>
-        _federation.WhoSaysAsync($"Aggregation {FullName}#{Round}", _federation.Hubs);
+        _federation.WhoSaysAsync($"Opened aggregation {FullName}#{Round}", _federation.Hubs);
 
     public async Task<int> CountHospitalsOfLastRoundAsync()
     {

@@ -54,7 +54,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
             told.Add(reply);
 
         Assert.That(told.Select(reply => reply.Text),
-            Has.Exactly(3).Contains("3 hospitals in, 0 out, training round"));
+            Has.Exactly(3).Contains("3 hospitals included, 0 dropped, training round"));
         // Two rounds prepare the inputs. Four follow the training: check, patients, and evaluate twice.
         Assert.That(told[^1].Text, Does.StartWith("Job study.small: done"));
         Assert.That((await One(hub, "rounds list")).Document.ReadJson()["rounds"]!.AsArray(), Has.Count.EqualTo(9));
