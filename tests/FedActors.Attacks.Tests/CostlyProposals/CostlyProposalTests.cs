@@ -161,8 +161,8 @@ public sealed class CostlyProposalTests
         if (answer?.Number == StudyFaults.TooCostly)
         {
             Assert.That(answer.Verdict, Is.EqualTo(Verdict.Refused), description);
-            Assert.That(
-                (string?[])[answer.Reason, hospital.Log[0]], Is.All.Match("(costly|approved)(, sent)? by eve"), description);
+            Assert.That((string?[])[answer.Reason, hospital.Log[0]],
+                Is.All.Match("(costly|approved)(, sent)? by eve"), description);
             Assert.That(hospital.Relay(request)!.Reason, Is.EqualTo(answer.Reason), description);
         }
         Assert.That(hospital.Looks, Is.EqualTo(looks), $"The hospital has read the request again. {description}");

@@ -137,7 +137,7 @@ public sealed class DataCommandsTests
     }
 
     [TestCase("office", "catch-up", "")]
-    [TestCase("result", "verify", "")]
+    [TestCase("simulate", "")]
     public void An_empty_argument_is_refused(params string[] words)
     {
         var (exit, output, _) = Fedactors.RunHere([.. words, "--json"]);
@@ -182,7 +182,7 @@ public sealed class DataCommandsTests
             "simulate", In("job.conf"), "--out", In("out"), "--no-comparison", "--set", $"job.times=[{horizon}]").Error;
         Assert.That(Simulate(1825), Does.Contain("no risk at or after time 1825"));
         Assert.That(Simulate(28), Does.Not.Contain("no risk"));
-        Assert.That(Run("predict", In("out"), "--query", "SELECT 1 AS x"), Does.Contain("until 'days' is 28."));
+        Assert.That(Run("predict", In("out"), "--query", "SELECT 1 AS x"), Does.Contain("by 'days' = 28."));
     }
 
     [Test]

@@ -1,4 +1,4 @@
-namespace FedActors.Reports;
+namespace FedActors.Reports.Wording;
 
 /// <summary>Lists a network's layer types for a reader.</summary>
 internal static class LayerText
