@@ -216,7 +216,7 @@ class Training(SimulationCase):
         with self.assertRaisesRegex(fa.JobError, "contains its patient data"):
             fa.simulation(self.frame).train("size", model=self.net, inputs=[IMAGE, "age", "sex"])
         self.net.load_state_dict(fit.state_dict())
-        self.assertFalse(export_file(self.net, TERMS, "number").contains_patient_data)
+        self.assertFalse(export_file(self.net, TERMS, "real").contains_patient_data)
 
     def test_the_command_line_adapts_a_probe_to_images_in_another_folder(self):
         fit = self.train("sick", 1, compare=True)
