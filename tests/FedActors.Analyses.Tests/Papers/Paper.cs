@@ -14,7 +14,12 @@ internal static class Paper
     /// <summary>Runs a job with these keys on the ward.</summary>
     public static Task<JobResult> RunAsync(
         string keys, string query = "SELECT * FROM 'ward.csv'", AnalysisCatalog? catalog = null) =>
-        RunTextAsync($"job {{\nname = paper\n{keys}\ndata.query = \"{query}\"\n}}", Folder, catalog);
+        RunTextAsync(WriteJob(keys, query), Folder, catalog);
+
+    /// <summary>Runs a differentially private job with seeded noise. Use it for any assertion about an estimate,
+    /// because the noise itself chooses the clipping norm, and in rare runs it chooses a far larger one.</summary>
+    public static async Task<JobResult> RunWithSeedAsync(string keys, string query, ulong seed) =>
+        (await NoisyRun.Open(WriteJob(keys, query), Folder).RunAsync(seed)).Result;
 
     public static async Task<JobResult> RunTextAsync(string job, string data, AnalysisCatalog? catalog = null) =>
         (await SimulateAsync(job, data, catalog)).Result;
@@ -38,4 +43,7 @@ internal static class Paper
             File.Delete(file);
         }
     }
+
+    private static string WriteJob(string keys, string query) =>
+        $"job {{\nname = paper\n{keys}\ndata.query = \"{query}\"\n}}";
 }
