@@ -107,6 +107,9 @@ public sealed class HubClusterTests : IAsyncDisposable
         // a time.
         await using var hub = await Begin(server, "stable-after = 3s");
 
+        // A node that called another too early waits five seconds before it calls again. If the links refused that
+        // call, the two nodes that should survive would lose each other as well.
+        await Task.WhenAll(hub.Links.Select(link => link.WhenCarryingAsync(connections: 2)));
         var committed = CommittedByAnother(hub);
         foreach (var link in hub.Links)
             link.Refuse();

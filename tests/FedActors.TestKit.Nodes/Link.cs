@@ -43,6 +43,16 @@ public sealed class Link : IDisposable
         _ = AcceptAsync();
     }
 
+    /// <summary>Completes when the link carries at least this many connections.</summary>
+    public async Task WhenCarryingAsync(int connections)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        // Each connection has two sockets.
+        while (_open.Count < 2 * connections)
+            await polls.WaitForNextTickAsync(timeout.Token);
+    }
+
     /// <summary>Stops accepting connections. Existing connections stay open.</summary>
     public void Refuse() => _listener.Value.Stop();
 
