@@ -99,9 +99,9 @@ public class SeededFaultsTests
 
     private static IEnumerable<SeededFault> ListDirectFaults() => Faults.Except(ListSimulatedFaults());
 
-    // Without a seed, the simulator searches until it finds the fault.
+    // Each of these faults needs up to a minute of simulation or fuzzing.
     private static IEnumerable<SeededFault> ListSimulatedFaults() =>
-        Faults.Where(fault => fault is { Red: Simulator, Seed: "" } or { Red: LyingHub or OldDisk or Revisions });
+        Faults.Where(fault => fault.Red is Simulator or LyingHub or OldDisk or Revisions);
 
     private static byte[] Compile(Source source)
     {
