@@ -133,7 +133,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
     public async Task A_hospital_among_the_hubs_nodes_that_is_revoked_leaves_them()
     {
         _federation.WriteJob();
-        var attached = LogLine.Of((await StartHub("hospitals = [berlin]")).System, "berlin is attached");
+        var attached = LogLine.Of((await StartHub("hospitals = [berlin]")).System, "berlin is now connected");
         var berlin = await _federation.StartHospital("berlin", Member());
         await attached;
 
@@ -150,7 +150,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         var members = new List<NodeHost>();
         foreach (var hospital in (string[])["berlin", "madrid"])
         {
-            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
+            var attached = LogLine.Of(hub.System, $"{hospital} is now connected");
             members.Add(await _federation.StartHospital(hospital, Member()));
             await attached;
             await ClusterMember.IsUp(members[^1]);

@@ -43,7 +43,7 @@ public sealed class MembersChangeTests
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
         var rome = NodeHost.RunAsync(plan, TimeProvider.System, LoadedDatasets.Load, stop.Token);
-        var attached = LogLine.Of(hub.System, "rome is attached");
+        var attached = LogLine.Of(hub.System, "rome is now connected");
         office.Federation.Admit(hub.Operators!.Requests!.List());
         office.Federation.Revoke("olga");
         hub.Operators.Identity!.Accept(office.Federation.Issue(TimeSpan.FromDays(90)), "office");

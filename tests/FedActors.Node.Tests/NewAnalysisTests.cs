@@ -314,7 +314,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         foreach (var analysis in analyses.Kinds.OfType<CountsAbove>())
             builder.Services.AddFedActorsAnalysis(analysis);
         var host = _hosts[hospital] = builder.Build();
-        var attached = LogLine.Of(Hub.System, $"{hospital} is attached");
+        var attached = LogLine.Of(Hub.System, $"{hospital} is now connected");
         await host.StartAsync();
         var node = host.Services.GetRequiredService<NodeOptions>().AsHospital();
         _officers[hospital] = new DataOfficer(node, "officer", TimeProvider.System);

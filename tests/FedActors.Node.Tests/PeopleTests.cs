@@ -268,7 +268,7 @@ public sealed class PeopleTests : IAsyncDisposable
         Assert.That(string.Concat(await berlin.Health.CheckAsync(default)), Does.Contain("FA-7200"));
         Assert.That(Run(olga, "job list"), Is.EqualTo("2 FA-7200"));
 
-        var attached = LogLine.Of(hub.System, "berlin is attached");
+        var attached = LogLine.Of(hub.System, "berlin is now connected");
         await File.WriteAllBytesAsync(Office.PathOf("next.json"), Office.Federation.Issue(TimeSpan.FromDays(90)));
         Done("members", "push", Office.PathOf("next.json"), "--identity", olga);
 

@@ -22,7 +22,7 @@ public abstract class StudyFixture
         var hub = await Federation.StartHub(hubSection, node);
         foreach (var hospital in StudyHospitals)
         {
-            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
+            var attached = LogLine.Of(hub.System, $"{hospital} is now connected");
             await Federation.StartAsync(Federation.WriteHospital(hospital, node, section));
             await attached;
         }

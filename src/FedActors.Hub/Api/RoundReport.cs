@@ -116,7 +116,7 @@ internal static class RoundReport
         view.Jobs.FirstOrDefault(jobView => jobView.Name == job.Name && jobView.Stage == JobStage.Running)
             ?? job;
 
-    // Null if the hospitals that the job needs are attached.
+    // Null if the hospitals that the job needs are connected.
     private static string? DescribeMissingHospitals(SchedulerProtocol.View view, SchedulerProtocol.JobView job)
     {
         var away = view.Hospitals.Where(hospital => !hospital.IsAttached).Select(hospitalView => hospitalView.Hospital)
@@ -130,7 +130,7 @@ internal static class RoundReport
         ImmutableArray<HospitalId> suspended =
             [.. view.Hospitals.Where(hospital => hospital.Suspended is not null)
                 .Select(hospitalView => hospitalView.Hospital)];
-        return $"Job {job.Name} is waiting for hospitals: {attached} are attached, but it needs {minimum}{required}."
+        return $"Job {job.Name} is waiting for hospitals: {attached} are connected, but it needs {minimum}{required}."
             + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Offline: {JoinNames(others)}" : "");
     }

@@ -284,7 +284,7 @@ internal sealed class GatewayMachine(HubIdentity identity) : StateMachine
         mailbox.LostAt = null;
         mailbox.VersionLogged = null;
         Hospitals.Receive(envelope.Hospital);
-        Log(mailbox.Lines, Severity.Info, "{Hospital} is attached", envelope.Hospital);
+        Log(mailbox.Lines, Severity.Info, "{Hospital} is now connected", envelope.Hospital);
         return true;
     }
 

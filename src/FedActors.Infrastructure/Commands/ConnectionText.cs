@@ -59,6 +59,6 @@ internal static class ConnectionText
     {
         if (hospital.Suspended is not null)
             return "suspended";
-        return hospital.Attached ? "attached" : "offline";
+        return hospital.Attached ? "connected" : "offline";
     }
 }

@@ -113,7 +113,7 @@ internal sealed class ExplanationText(RoundExplanation explanation, DateTimeOffs
             return "no longer a member";
         var heard = $"last heard {TimeText.Ago(hospital.LastHeard, now)}";
         if (hospital.Attached)
-            return $"attached, {heard}";
+            return $"connected, {heard}";
         if ((now - hospital.LastHeard)?.TotalSeconds <= explanation.TimeoutSeconds)
             return $"offline, {heard}. If enough other hospitals remain, the aggregation continues without it after "
                 + $"{TimeText.WriteDuration(explanation.TimeoutSeconds)}.";

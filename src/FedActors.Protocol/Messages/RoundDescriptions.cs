@@ -30,7 +30,7 @@ public static class RoundDescriptions
     {
         DropReason.Silent => ("It did not answer in time, or the hub could not reach it.",
             "See 'hospitals list'. If the hospital is suspended, run 'hospitals resume'. If it is offline, check its "
-                + "process and its connection. If it is attached, its training takes longer than "
+                + "process and its connection. If it is connected, its training takes longer than "
                 + "job.participation.deadline, or it makes no progress for longer than "
                 + "job.secure-aggregation.phase-deadline."),
         DropReason.Refused => ("Its own rules or its data do not fit this job.",

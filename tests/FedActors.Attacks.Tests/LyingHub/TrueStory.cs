@@ -56,7 +56,7 @@ public sealed class TrueStory : IAsyncDisposable
         var hub = await _federation.StartHub("");
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            var attached = LogLine.Of(hub.System, $"{hospital} is attached");
+            var attached = LogLine.Of(hub.System, $"{hospital} is now connected");
             await _federation.StartHospital(hospital, "maximum-access = trusted");
             await attached;
         }

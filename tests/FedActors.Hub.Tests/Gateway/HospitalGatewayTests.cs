@@ -149,7 +149,7 @@ public sealed class HospitalGatewayTests : VirtualTimeTest
         for (var step = 1; step < 3 * GatewayMachine.LinesPerMinute; step++)
             Ask<VersionRefused>(new SessionHello(Berlin, default) { Protocol = ProtocolVersion.Current + step });
 
-        // The minute's first line said that berlin is attached.
+        // The minute's first line said that berlin is connected.
         var last = (Warning)warnings.ReceiveN(GatewayMachine.LinesPerMinute - 1).Last();
         Assert.That($"{last.Message}", Does.Contain("berlin").And.Contain("Similar lines will be suppressed"));
         warnings.ExpectNoMsg(TimeSpan.Zero);

@@ -44,7 +44,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That((await Submit(hub, file)).ReadJson()["new"]!.GetValue<bool>(), Is.False,
             "The same file again is the same job.");
         Assert.That((await One(hub, "rounds explain")).Text,
-            Does.Contain("is waiting for hospitals: 0 are attached, but it needs 3")
+            Does.Contain("is waiting for hospitals: 0 are connected, but it needs 3")
                 .And.Contain("Offline: berlin, madrid, paris"));
         Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("not since the hub started"));
         foreach (var hospital in SmallFederation.Hospitals)
@@ -65,7 +65,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         Assert.That(explained.Text,
             Does.Contain("Aggregation 2 of study.small was committed in attempt 1 with 3 hospitals.")
             .And.Contain("In:  berlin, madrid, paris"));
-        Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("attached"));
+        Assert.That((await One(hub, "hospitals list")).Text, Does.Contain("connected"));
         Assert.That((await One(hub, "cluster show")).Text, Does.Contain("coordinator, aggregator")
             .And.Contain("leader"));
         Assert.That((await One(hub, "privacy status")).Document.ReadJson()["jobs"]![0]!["mode"]!.GetValue<string>(),
@@ -234,7 +234,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         foreach (var hospital in SmallFederation.Hospitals)
             await _federation.StartHospital(hospital);
         await foreach (var reply in Run(hub, "job watch", "small"))
-            if (reply.Text.Contains("2 are attached", StringComparison.Ordinal))
+            if (reply.Text.Contains("2 are connected", StringComparison.Ordinal))
                 break;
         Assert.That((await One(hub, "hospitals list")).Document
             .ReadJson()["hospitals"]![2]!["suspended"]!.GetValue<string>(),

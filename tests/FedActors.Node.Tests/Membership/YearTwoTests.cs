@@ -93,7 +93,7 @@ public sealed class YearTwoTests : IAsyncDisposable
         _clock.Ahead = TimeSpan.FromDays(400);
         hub = await StartHubAsync();
 
-        await NodeHistory.WaitFor(hub, "berlin is attached");
+        await NodeHistory.WaitFor(hub, "berlin is now connected");
         Assert.That(Run($"datasets list --identity {Office.Researcher}"), Is.EqualTo(Done));
     }
 

@@ -36,7 +36,7 @@ public sealed class HostileMemberTests : IAsyncDisposable
         var nodes = $"nodes = [\"127.0.0.1:{_hub.Port}\"]";
         _hubNode = await StartNode(_federation.WriteHub(
             $"cluster {{ {nodes}, self = \"127.0.0.1:{_hub.Port}\", hospitals = [berlin, madrid] }}"));
-        var isAttached = LogLine.Of(_hubNode.System, "berlin is attached");
+        var isAttached = LogLine.Of(_hubNode.System, "berlin is now connected");
         await _federation.SubmitAsync("small");
         _berlinNode = await StartNode(_federation.WriteHospital("berlin",
             section: $"attachment = member\ncluster {{ {nodes}, self = \"127.0.0.1:{_berlin.Port}\" }}"));

@@ -251,7 +251,7 @@ public sealed class RedTeamTests : IAsyncDisposable
         var office = _federation.Office;
         _federation.WriteJob();
         var edge = (await _federation.StartHub(WithAllPorts)).System;
-        var attached = LogLine.Of(edge, "berlin is attached");
+        var attached = LogLine.Of(edge, "berlin is now connected");
         var berlin = (await _federation.StartHospital("berlin")).System;
         await attached;
         using var certificate = CertificateOf(office);
