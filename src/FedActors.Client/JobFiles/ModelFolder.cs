@@ -43,8 +43,7 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         var folder = model.FilePath(Key);
         try
         {
-            if (PatientDataMark.IsIn(Path.Combine(folder, "model.safetensors")))
-                throw new FaultException(PatientDataMark.CreateFault(Locate(model)));
+            PatientDataMark.ThrowIfMarked(Path.Combine(folder, "model.safetensors"), Locate(model));
             var result = JobResult.Parse(File.ReadAllBytes(Path.Combine(folder, "result.json")));
             var finished = NameKey(model,
                 () => new FinishedModel(result, () => File.OpenRead(Path.Combine(folder, "model.safetensors"))));

@@ -19,8 +19,7 @@ internal sealed record StartWeights(ImmutableArray<string> Tensors, GlobalModel 
     {
         try
         {
-            if (PatientDataMark.IsIn(path))
-                throw new FaultException(PatientDataMark.CreateFault(path));
+            PatientDataMark.ThrowIfMarked(path, where: path);
             using var file = File.OpenRead(path);
             var (layout, numbers) = Safetensors.ReadInitialWeights(file);
             var model = GlobalModel.Wrap(numbers, Digest.Of(numbers), layout.Length, layout.Element);

@@ -31,8 +31,7 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
         {
             if (key.Replace('_', '-') != JobSource.StartKey || Find(value) is not { } earlier)
                 continue;
-            if (PatientDataMark.IsIn(Path.Combine(earlier.Folder, "model.safetensors")))
-                throw new FaultException(PatientDataMark.CreateFault(key));
+            PatientDataMark.ThrowIfMarked(Path.Combine(earlier.Folder, "model.safetensors"), key);
             keys[key] = earlier.Name;
         }
         return keys;

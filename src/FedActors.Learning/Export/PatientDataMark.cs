@@ -23,6 +23,15 @@ public static class PatientDataMark
         "This model was adapted to one hospital and contains its patient data, so no job can use it.", where,
         "Use the federated model from which it was adapted, and keep this one at its hospital.");
 
+    /// <summary>Refuses a safetensors file that has the mark. A missing file is not an error here.</summary>
+    /// <param name="where">The file or key that the error names.</param>
+    /// <exception cref="FaultException">FA-4008: the file has the mark.</exception>
+    public static void ThrowIfMarked(string path, string where)
+    {
+        if (IsIn(path))
+            throw new FaultException(CreateFault(where));
+    }
+
     /// <summary>Returns a <see cref="NetworkFile.Graph"/> with the mark in its header.</summary>
     internal static byte[] AddToGraph(ReadOnlySpan<byte> graph)
     {
