@@ -1,3 +1,4 @@
+using FedActors.Protocol.Text;
 using FedActors.Reports.Comparisons;
 using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
@@ -58,8 +59,8 @@ internal static class ComparisonText
         var ending = outcome.ResumedAfterRound > 0
             ? $", resumed after round {ResultText.Count(outcome.ResumedAfterRound)}"
             : $" in {ResultText.Duration(TimeSpan.FromSeconds(Math.Max(0, summary.DurationSeconds)))}";
-        return $"{summary.Job}: {ResultText.Plural(summary.Hospitals, "simulated hospital")}, "
-            + $"{ResultText.Plural(summary.Rounds, "training round")}{ending}";
+        return $"{summary.Job}: {NumberText.Plural(summary.Hospitals, "simulated hospital")}, "
+            + $"{NumberText.Plural(summary.Rounds, "training round")}{ending}";
     }
 
     private static string DescribePrivacy(RunSummary summary)

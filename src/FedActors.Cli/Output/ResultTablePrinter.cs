@@ -62,7 +62,7 @@ internal static class ResultTablePrinter
 
     private static string CountPatients(JobResult result)
     {
-        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        var hospitals = NumberText.Plural(result.CountHospitals(), "hospital");
         if (result.Description is null)
             return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} from {hospitals}";
         var shown = PublishedStatistics.Read(result);

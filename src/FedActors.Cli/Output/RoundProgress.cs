@@ -1,5 +1,5 @@
 using FedActors.Client.Tracking;
-using FedActors.Reports.Wording;
+using FedActors.Protocol.Text;
 using FedActors.Simulation.Runs;
 
 namespace FedActors.Cli.Output;
@@ -26,7 +26,7 @@ internal sealed class RoundProgress(ProgressBar bar, bool isLive) : IRunObserver
             return;
         }
         var title = Invariant($"{header.Job}: {header.Algorithm}, {header.Hospitals:#,0} hospitals, ")
-            + (header.OpenEnd ?? ResultText.Plural(header.Rounds, "round"));
+            + (header.OpenEnd ?? NumberText.Plural(header.Rounds, "round"));
         if (header.CommittedRounds > 0 && header.CommittedRounds < header.Rounds)
             title += Invariant($", continuing after training round {header.CommittedRounds:#,0}");
         bar.WriteLine(title);

@@ -144,7 +144,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         [
             .. table.Facts,
             new("Columns", description.DescribeColumns(job.Limits.Columns)),
-            new("Data sent", $"Up to {ResultText.Plural(job.Limits.MaxRounds, "round")} of masked sums. "
+            new("Data sent", $"Up to {NumberText.Plural(job.Limits.MaxRounds, "round")} of masked sums. "
                 + StudyDescription.DescribeSums([job])),
             new("Result", job.Limits.MaxCells > 0
                 ? Invariant($"tables of up to {job.Limits.MaxCells:#,0} figures each")
@@ -185,7 +185,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var facts = changes.List().ToList();
         if (review is { Amendment: not null, Candidate: { } candidate })
             facts.Add(new Fact("Patients", candidate.IsRenewal
-                ? $"The new columns need a new snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")}"
+                ? $"The new columns need a new snapshot of {NumberText.Plural(candidate.Snapshot.Patients, "patient")}"
                     + ". They differ from the current snapshot, so earlier results become outdated and running jobs "
                     + "end. Exploratory jobs continue, so a repeated job can reveal the difference."
                 : "The snapshot gains the new columns. Its patients and their other values stay the same."));
@@ -202,12 +202,12 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (review.LacksSnapshot)
             return $"The snapshot of {dataset} is MISSING.";
         if (review is { HasApproval: true, Study.Approval: { } approval })
-            return $"A snapshot of {ResultText.Plural(approval.Patients, "patient")} from {dataset} "
+            return $"A snapshot of {NumberText.Plural(approval.Patients, "patient")} from {dataset} "
                 + $"({review.Study.Snapshot}). Later changes do not affect the study.";
         if (review.Candidate is not { } candidate)
             return $"Those in {dataset}.";
         var optedOut = candidate.OptedOut == 0 ? "" : Invariant($", excluding {candidate.OptedOut:#,0} who opted out");
-        return $"A snapshot of {ResultText.Plural(candidate.Snapshot.Patients, "patient")} from {dataset}{optedOut}. "
+        return $"A snapshot of {NumberText.Plural(candidate.Snapshot.Patients, "patient")} from {dataset}{optedOut}. "
             + "It stays on this server and is deleted when the study ends.";
     }
 

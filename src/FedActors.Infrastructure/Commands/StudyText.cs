@@ -67,15 +67,16 @@ internal static class StudyText
         yield return $"Dataset:      {UntrustedText.Sanitize(dataset)}";
         yield return $"Variables:    {ListNames(plan.Variables)}";
         yield return $"Populations:  {ListNames(plan.Populations)}";
-        yield return $"Planned:      {CountJobs(plan.Jobs.Length)}";
+        yield return $"Planned:      {NumberText.Plural(plan.Jobs.Length, "job")}";
         yield return plan.Explore.Jobs == 0
             ? "Explore:      none"
-            : $"Explore:      {CountJobs(plan.Explore.Jobs)} ({string.Join(", ", plan.Explore.Analyses)})";
+            : $"Explore:      {NumberText.Plural(plan.Explore.Jobs, "job")} "
+                + $"({string.Join(", ", plan.Explore.Analyses)})";
         yield return $"Minimum count: {plan.MinimumCount}";
         yield return $"Budget:       {plan.Budget?.ToString() ?? "none, so no job can use differential privacy"}";
         if (plan.Budget is not null)
-            yield return $"Unplanned:    {CountJobs(plan.UnplannedJobs)} with differential privacy may run "
-                + "without review";
+            yield return $"Unplanned:    {NumberText.Plural(plan.UnplannedJobs, "job")} with differential privacy "
+                + "may run without review";
         yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Sanitize(version.Reason)} ({version.Author}, "
@@ -102,8 +103,6 @@ internal static class StudyText
             return "It is offline or suspended.";
         return $"{approval.Reason} It is offline or suspended, so this may be out of date.".Trim();
     }
-
-    private static string CountJobs(int count) => count == 1 ? "1 job" : $"{count} jobs";
 
     private static string SummariseAnswers(StudyStatus study)
     {

@@ -13,6 +13,7 @@ using FedActors.Learning.Evaluation;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
@@ -82,10 +83,10 @@ internal sealed class MeanRiskCorrectionStage(TrainingPlan plan) : IAnalysis
         var hasOneSum = state.Find<Shortened>() is { Sums: 1 };
         var sums = hasOneSum ? "One noisy sum" : "Two noisy sums";
         var noise = hasOneSum ? "its noise" : "their noise";
-        var points = Math.Ceiling(100 * meanRisk.Uncertainty);
+        var points = (long)Math.Ceiling(100 * meanRisk.Uncertainty);
         return result.Explain($"{sums} moved the intercept towards the observed risk of the training "
             + $"patients (calibration in the large). Because of {noise}, the mean predicted risk can still be off "
-            + Invariant($"by about {points:0} percentage {(points == 1 ? "point" : "points")}."));
+            + $"by about {NumberText.Plural(points, "percentage point")}.");
     }
 
     private string? FindObstacle(AnalysisState state)

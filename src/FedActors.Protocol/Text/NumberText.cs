@@ -19,6 +19,10 @@ public static class NumberText
         return string.Create(CultureInfo.InvariantCulture, $"{text[..mark]}e{exponent}");
     }
 
+    /// <summary>A count with its noun, such as "1 round" or "2,000 rounds".</summary>
+    /// <param name="noun">A noun in the singular whose plural ends in "s".</param>
+    public static string Plural(long count, string noun) => Invariant($"{count:#,0} {noun}{(count == 1 ? "" : "s")}");
+
     /// <summary>The nearest number with this many significant digits.</summary>
     public static double Round(double value, int digits) =>
         double.Parse(Of(value, digits), CultureInfo.InvariantCulture);

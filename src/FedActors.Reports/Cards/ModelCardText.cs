@@ -106,7 +106,7 @@ internal sealed class ModelCardText(ModelCardView card)
 
     private static string DescribeImage(ImageColumn image)
     {
-        var size = $"an image with {ResultText.Plural(image.Shape[0], "channel")}, "
+        var size = $"an image with {NumberText.Plural(image.Shape[0], "channel")}, "
             + $"resized to {string.Join(" × ", image.Shape.Skip(1))}";
         return image.FindWindow() is var (low, high)
             ? $"{size}, with a window from {NumberText.Of(low)} to {NumberText.Of(high)}"

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
-using FedActors.Reports.Wording;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 
@@ -101,7 +101,7 @@ public sealed record AloneSummary(ComparedMetrics Mean, ImmutableArray<ComparedM
     public ImmutableArray<AloneRow> ListRows(int maxHospitals)
     {
         var average =
-            new AloneRow($"Average of {ResultText.Plural(ByHospital.Length - LeftOut, "hospital")} alone", Mean);
+            new AloneRow($"Average of {NumberText.Plural(ByHospital.Length - LeftOut, "hospital")} alone", Mean);
         if (ByHospital.Length <= maxHospitals)
             return [.. Rank().Select(metrics => new AloneRow($"{metrics.Hospital} alone", metrics)), average];
         if (Rank().FindAll(metrics => metrics.Failed is null) is not [var worst, .., var best])

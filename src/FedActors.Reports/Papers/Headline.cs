@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
@@ -37,7 +38,7 @@ internal static class Headline
         var outcome = SurvivalPoint.Incidence.ListGroups(result).Any() ? "an event of any cause" : "the outcome";
         var events =
             hasOutcome ? $", {result.FormatRoundedCount(result.Patients!.Events!.Value)} with {outcome}" : "";
-        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        var hospitals = NumberText.Plural(result.CountHospitals(), "hospital");
         return $"{ResultText.Capitalize(ResultText.DescribePatients(result))} from {hospitals}{events}.";
     }
 
@@ -52,7 +53,7 @@ internal static class Headline
         var records = statistics.Records == statistics.Patients
             ? ""
             : $" with {ResultText.Count(statistics.Records)} records";
-        var hospitals = ResultText.Plural(result.CountHospitals(), "hospital");
+        var hospitals = NumberText.Plural(result.CountHospitals(), "hospital");
         var cases = CaseNouns.Choose(description, model: null, result.Label).Case;
         return $"{count} {cases}{records} from {hospitals}{DescribeGroups(result, statistics, description)}.";
     }

@@ -199,7 +199,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     }
 
     private string DescribeExploring() => plan.Explore.Jobs > 0
-        ? $"Up to {ResultText.Plural(plan.Explore.Jobs, "job")} without differential privacy may run without an "
+        ? $"Up to {NumberText.Plural(plan.Explore.Jobs, "job")} without differential privacy may run without an "
             + "officer's review. A few crafted ones can read whole rows."
         : "Jobs without differential privacy have run without an officer's review. They may have read whole rows.";
 
@@ -212,7 +212,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + $"The study has minimum-count = {plan.MinimumCount}.");
         if (plan.UnplannedJobs > 0)
             yield return new Fact("UNPLANNED JOBS",
-                $"Up to {ResultText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run without an "
+                $"Up to {NumberText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run without an "
                     + "officer's review, so nobody can check whether one is crafted to reveal a patient's data "
                     + "through its duration or failure. Such a job may supply its own network and initial weights.");
         if (MayShowHospitals)

@@ -129,7 +129,7 @@ public sealed class StudyDescription(
             facts.AddRange(DescribeNetwork(model, describer));
         if (job.Run.Model is ITableModel { Metadata: { Script: not null, Layout: var layout } })
             facts.Add(new("Weights",
-                Invariant($"{layout.Length:#,0} in {ResultText.Plural(layout.Tensors.Length, "tensor")}")));
+                Invariant($"{layout.Length:#,0} in {NumberText.Plural(layout.Tensors.Length, "tensor")}")));
         if (TrainingWorkload.Estimate(job.Run.Model, plan.Hospitals.Length) is { } workload)
             facts.AddRange(DescribeWorkload(workload));
         if (job.Context.Privacy.IsDistributed && TrainableModel.Find(job.Run.Model) is not null)
@@ -166,13 +166,13 @@ public sealed class StudyDescription(
             { Outcome: OutcomeKind.Binary } => "yes or no",
             _ => "a number",
         });
-        yield return new("Layer types", LayerText.Join(network.Layers.DefaultIfEmpty("none")));
+        yield return new("Layer types", LayerKinds.Describe(network.Layers.DefaultIfEmpty("none")));
         var trained = NetworkFile.HasOnlyPlaceholder(model.Layout) ? 0 : model.Layout.Length;
         yield return new("Weights", Invariant($"{trained:#,0} trained, {network.FrozenWeights:#,0} frozen"));
 
         string DescribeImage(ImageColumn image)
         {
-            var size = $"{ResultText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
+            var size = $"{NumberText.Plural(image.Shape[0], "channel")} of {string.Join(" × ", image.Shape.Skip(1))}";
             var window =
                 image.FindWindow() is var (low, high) ? Invariant($", in the window from {low} to {high}") : "";
             var labels = image.Labels is null ? "" : $", for the labels {ResultText.JoinWithAnd(image.NameClasses())}";
@@ -195,7 +195,7 @@ public sealed class StudyDescription(
     {
         var total = ResultText.Bytes(workload.BytesPerRound * workload.Rounds);
         yield return new("Expected traffic", $"up to {ResultText.Bytes(workload.BytesPerRound)} per round in "
-            + $"each direction, or {total} in {ResultText.Plural(workload.Rounds, "round")}");
+            + $"each direction, or {total} in {NumberText.Plural(workload.Rounds, "round")}");
         yield return new("Rows per round", DescribeRows(workload));
     }
 
@@ -227,11 +227,11 @@ public sealed class StudyDescription(
 
     private string DescribeJobs()
     {
-        List<string> kinds = [ResultText.Plural(plan.Jobs.Length, "planned job")];
+        List<string> kinds = [NumberText.Plural(plan.Jobs.Length, "planned job")];
         if (plan.Explore.Jobs > 0)
-            kinds.Add($"up to {ResultText.Plural(plan.Explore.Jobs, "exploratory job")}");
+            kinds.Add($"up to {NumberText.Plural(plan.Explore.Jobs, "exploratory job")}");
         if (plan.UnplannedJobs > 0)
-            kinds.Add($"up to {ResultText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy");
+            kinds.Add($"up to {NumberText.Plural(plan.UnplannedJobs, "unplanned job")} with differential privacy");
         return string.Join(" and ", kinds);
     }
 }

@@ -59,9 +59,6 @@ public static class ResultText
     public static string ExplainCounts(this JobResult result, string note = "") =>
         $"{note} {result.SmallCounts.Explanation}".Trim();
 
-    /// <summary>1 round, 2 rounds.</summary>
-    public static string Plural(long count, string noun) => Invariant($"{count:#,0} {noun}{(count == 1 ? "" : "s")}");
-
     /// <summary>Such as "a, b and c"; empty without an item.</summary>
     public static string JoinWithAnd<T>(IEnumerable<T> items)
     {

@@ -1,4 +1,4 @@
-using FedActors.Reports.Wording;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Web.Components;
 
@@ -28,7 +28,7 @@ public sealed record PageFrame(string Site, string Title, Type Page, object View
     public string Ago(DateTimeOffset at) => (Now - at) switch
     {
         { TotalMinutes: < 1 } => "just now",
-        { TotalHours: < 2 } past => $"{ResultText.Plural((long)past.TotalMinutes, "minute")} ago",
+        { TotalHours: < 2 } past => $"{NumberText.Plural((long)past.TotalMinutes, "minute")} ago",
         { TotalDays: < 2 } past => $"{(long)past.TotalHours} hours ago",
         var past => $"{(long)past.TotalDays} days ago",
     };

@@ -9,7 +9,7 @@ using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Reports.Wording;
-using static FedActors.Reports.Wording.ResultText;
+using static FedActors.Protocol.Text.NumberText;
 
 namespace FedActors.Cli.Commands.Researchers;
 
@@ -131,7 +131,7 @@ internal static class PrivacyPlanCommand
         if (DescribeMissingHospitals(plan, size) is { } missing)
             PrintLine("may drop out", missing);
         if (size is { Hospitals: var hospitals } && TrainingWorkload.Estimate(plan.Model, hospitals) is { } workload)
-            PrintLine("traffic", $"up to {Bytes(workload.BytesPerRound)} per round in each direction");
+            PrintLine("traffic", $"up to {ResultText.Bytes(workload.BytesPerRound)} per round in each direction");
         if (size is { } knownSize && forecast.SignalToNoise is { } ratio)
         {
             PrintLine("signal to noise",

@@ -2,6 +2,7 @@
 //      One histogram of the risks. One more number adds their errors.
 
 using FedActors.Core.Results;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation.BySubgroup;
 using FedActors.Statistics.Evaluation.Classification;
 using FedActors.Statistics.Evaluation.Measures;
@@ -94,9 +95,9 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
         var noiseOfRisk = noise / ErrorWeight / patients;
-        var points = Math.Ceiling(100 * Interval.Z975 * noiseOfRisk);
+        var points = (long)Math.Ceiling(100 * Interval.Z975 * noiseOfRisk);
         result = result.Explain("The evaluation noise can shift its mean predicted risk by about "
-            + Invariant($"{points:0} percentage {(points == 1 ? "point" : "points")}."));
+            + $"{NumberText.Plural(points, "percentage point")}.");
         return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }
 
