@@ -63,6 +63,7 @@ nav:
       - deploy/membership.md
       - deploy/monitoring.md
       - deploy/backup.md
+      - deploy/update.md
       - deploy/troubleshooting.md
   - Concepts:
       - concepts/architecture.md

@@ -39,6 +39,12 @@ public sealed class AnalysisCatalog
     /// <summary>The analyses that are not part of FedActors.</summary>
     public ImmutableArray<CustomAnalysis> Custom => [.. Kinds.Select(DescribeIfCustom).OfType<CustomAnalysis>()];
 
+    /// <summary>Is added to every revision, so that a test can run the nodes of another release.</summary>
+    internal int RevisionOffset { get; private init; }
+
+    /// <summary>The built-in analyses with a <see cref="RevisionOffset"/>.</summary>
+    internal static AnalysisCatalog ShiftRevisions(int offset) => new(BuiltIn.Kinds) { RevisionOffset = offset };
+
     /// <summary>Null if no analysis has this name.</summary>
     public AnalysisKind? Find(string name) => Kinds.FirstOrDefault(kind => kind.Name == name);
 
@@ -111,7 +117,7 @@ public sealed class AnalysisCatalog
     }
 
     // Each result says what its columns and variables mean.
-    private static AnalysisSequence AddNames(AnalysisKind kind, JobContext job, CustomAnalysis? custom)
+    private AnalysisSequence AddNames(AnalysisKind kind, JobContext job, CustomAnalysis? custom)
     {
         // A fault of a variable comes before the faults of its uses.
         var labels = new Labels(job.Columns);
@@ -120,7 +126,7 @@ public sealed class AnalysisCatalog
         var population = job.Settings.Where.Length == 0 ? job.Settings.Population?.Label ?? "" : "";
         var limits = new AnalysisLimits(0)
         {
-            Revision = kind.Revision,
+            Revision = kind.Revision + RevisionOffset,
             Custom = custom,
             Sums = job.HasNoise ? ["counts of selected patients without usable values, with differential privacy"] : [],
         };

@@ -1,5 +1,6 @@
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
+using FedActors.Core.Settings;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Tests;
@@ -23,6 +24,16 @@ public sealed class ContentBasedNameTests
     [TestCase("minimum-count = 10")]
     public void Each_setting_changes_the_name(string setting) =>
         Assert.That(Name($"{Logistic}, {setting}", Columns), Is.Not.EqualTo(Name(Logistic, Columns)));
+
+    [Test]
+    public void A_new_revision_does_not_change_the_name()
+    {
+        var job = JobContext.Read(Compile(Logistic, Columns));
+
+        var updated = ContentBasedName.Apply(job.WithRevision(job.Settings.Revision + 1).Compile());
+
+        Assert.That(updated.Terms.Name, Is.EqualTo(Name(Logistic, Columns)));
+    }
 
     [Test]
     public void Spaces_and_quotes_change_neither_the_name_nor_the_planned_job()

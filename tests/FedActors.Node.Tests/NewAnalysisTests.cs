@@ -83,7 +83,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         await StartAsync(atParis: AnalysisCatalog.BuiltIn);
         await ProposeAsync();
         var warnings = _officers["paris"].Review("trial").ListWarnings().ToList();
-        AssertResearcherReads("will decline job new. FA-1011");
+        AssertResearcherReads("cannot run job new. FA-1011");
         ApproveEverywhere();
 
         var declined = await RunAsync("new");
@@ -113,7 +113,7 @@ public sealed class NewAnalysisTests : IAsyncDisposable
         await StartAsync(atParis: AnalysisCatalog.BuiltIn.With(new CountsAbove(revision: 1)));
         await ProposeAsync();
         Assert.That(_officers["paris"].Review("trial").ListWarnings(), Has.One.Contain("needs revision 2"));
-        AssertResearcherReads("will decline job new. FA-8133");
+        AssertResearcherReads("cannot run job new. FA-8133");
         ApproveEverywhere();
 
         var declined = await RunAsync("new");

@@ -16,6 +16,9 @@ public static class ContentBasedName
 
     private const int Digits = 10;
 
+    // A name must survive an update, so it treats all built-in analyses as if they had this revision.
+    private const int NamedRevision = 4;
+
     /// <summary>Such as <c>regression-3fa2c1d09b</c>.</summary>
     public static string Write(string start, Digest content) => $"{start}-{$"{content}"[..Digits]}";
 
@@ -25,8 +28,9 @@ public static class ContentBasedName
         if (compiled.Terms.Name != None)
             return compiled;
         var job = Normalise(JobContext.Read(compiled));
-        var normalised = job.Compile();
-        return normalised.Rename(Write(job.Settings.Analysis, normalised.Hash));
+        var isBuiltIn = AnalysisCatalog.BuiltIn.Find(job.Settings.Analysis) is not null;
+        var content = isBuiltIn ? job.WithRevision(NamedRevision) : job;
+        return job.Compile().Rename(Write(job.Settings.Analysis, content.Compile().Hash));
     }
 
     /// <summary>The planned job that asks the same; null if there is none. A job with a name finds only its namesake.
@@ -55,7 +59,7 @@ public static class ContentBasedName
     // Hospitals accept only their own declarations, so two jobs that run cannot differ in them.
     private static Digest HashWithoutDictionary(CompiledJob compiled)
     {
-        var job = Normalise(JobContext.Read(compiled)).WithoutRevision();
+        var job = Normalise(JobContext.Read(compiled)).WithRevision(NamedRevision);
         return (job with { Settings = job.Settings with { Dictionary = [] } }).Compile().Rename(None).Hash;
     }
 }

@@ -80,7 +80,7 @@ public static class StudyFile
                 $"Choose from: {string.Join(", ", catalog.Kinds.Select(kind => kind.Name))}."));
         var unsigned = new SignedStudy(Federation: default, plan, plan.People[0], Signature: default);
         new RequestCostCheck(catalog, ThreadClock.Limit).Read(unsigned);
-        var planned = new StudyReader(catalog.Create).ReadPlanned(unsigned).Known;
+        var planned = new StudyReader(catalog.Create).CheckPlanned(unsigned).Known;
         foreach (var job in planned)
         {
             if (job.Run.FindFaults(plan.Hospitals, $"job {job.Context.ShortName}") is [_, ..] faults)

@@ -41,7 +41,7 @@ public sealed class RemoteStudy(HubEndpoint hub, ProgressLog progress, AnalysisC
         var completedSource = PlanCompiler.Complete(source, columns);
         var submission = await _researcher.PrepareAsync(completedSource, study, cancellationToken);
         var job = PlanCompiler.Trim(submission.Compiled, source, plan, Analyses);
-        var namedJob = ContentBasedName.Apply(job);
+        var namedJob = KnownJobs.Recognise(ContentBasedName.Apply(job), study);
         // An amendment can plan a job that the hub has already. A second run would spend its budget again.
         var mayHaveRun = job.Terms.Name == ContentBasedName.None
             && study.FindSubmission(namedJob) is { } earlier && study.MayHaveBegun(earlier);

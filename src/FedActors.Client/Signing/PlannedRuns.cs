@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using FedActors.Client.Connection;
 using FedActors.Client.Verification;
 using FedActors.Core.Settings;
-using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Client.Signing;
@@ -26,31 +24,6 @@ internal static class PlannedRuns
         var next = run with { Number = run.Number + 1 };
         progress.Note($"Job {last.Terms.FullName} is outdated: {reason}. Running the job again as {next.Name}.");
         return job.Rename(next.Name);
-    }
-
-    /// <summary>The jobs of an amendment. A job that may have begun keeps its revision, if nothing else in it has
-    /// changed. Otherwise it would run again after an update, and spend its budget twice.</summary>
-    public static ImmutableArray<CompiledJob> KeepRevisions(ImmutableArray<CompiledJob> jobs, VerifiedStudy study)
-    {
-        var begun = study.Jobs.Where(study.MayHaveBegun).Select(job => FindRun(job).Job).ToHashSet();
-        var earlier = study.Plan.Jobs.Where(job => begun.Contains(job.Terms.Name)).ToList();
-        return [.. jobs.Select(job => earlier.Find(old => DiffersOnlyInRevision(old, job)) ?? job)];
-    }
-
-    private static bool DiffersOnlyInRevision(CompiledJob old, CompiledJob job)
-    {
-        if (old.Terms.Name != job.Terms.Name || old.Hash == job.Hash)
-            return false;
-        try
-        {
-            return JobContext.Read(old).WithoutRevision().Compile().Hash
-                == JobContext.Read(job).WithoutRevision().Compile().Hash;
-        }
-        // This program cannot read the earlier job, so more than its revision differs.
-        catch (FaultException)
-        {
-            return false;
-        }
     }
 
     private static JobRun FindRun(JobHeader job) => JobRun.Parse(job.Terms.Name);

@@ -63,7 +63,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     {
         var study = await FetchStudyAsync(plan.Name, cancellationToken);
         var newest = study.Signed;
-        plan = plan with { Jobs = PlannedRuns.KeepRevisions(plan.Jobs, study) };
+        plan = plan with { Jobs = KnownJobs.Recognise(plan.Jobs, study) };
         var unchanged = newest with { Plan = plan with { Version = newest.Plan.Version, Reason = newest.Plan.Reason } };
         if (unchanged.Hash != newest.Hash)
             return Sign(plan with { Version = newest.Plan.Version + 1, Reason = reason });
@@ -154,6 +154,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (plan.Version == 1
             && StudyRules.CheckCase(plan.Name, hub.StudyStore!.ListStudies(), "study.name") is { } caseConflict)
             throw new FaultException(caseConflict);
+        if (plan.Version == 1 && hub.StudyStore!.FindFirstVersion(plan.Name) is { } proposed)
+            plan = plan with { Jobs = KnownJobs.Recognise(plan.Jobs, proposed.Plan) };
         var planned = StudyFile.Check(plan, Analyses);
         progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).DescribeForResearcher());
         return SignProposal(plan);
@@ -168,7 +170,8 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     internal async Task<Submitted> SubmitAsync(
         VerifiedStudy study, JobSubmission submission, string path, CancellationToken cancellationToken)
     {
-        var job = Sign(PlannedRuns.Choose(submission.Compiled, study, progress), study, path);
+        var known = KnownJobs.Recognise(submission.Compiled, study);
+        var job = Sign(PlannedRuns.Choose(known, study, progress), study, path);
         var request = new OperatorRequest.SubmitJob(
             JsonSerializer.Serialize(job, StudyJson.Options), path, study.GetUnverifiedEndCount(job.Terms.FullName))
         {
@@ -192,8 +195,10 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
             throw new FaultException(faults);
 
         // A job that is submitted again must stay the same. Each hospital checks these terms against its own records.
-        var version = study.FindSubmission(job) is { } earlier ? study.FindVersion(earlier.Study)! : study.Signed;
-        var signed = new SignedJob(version.Hash, job, run.Outline, run.NeedsAll(version.Plan.Hospitals), _person.Name)
+        var earlier = study.FindSubmission(job);
+        var version = earlier?.Study ?? study.Signed.Hash;
+        var needsAll = earlier?.NeedsAll ?? run.NeedsAll(study.Plan.Hospitals);
+        var signed = new SignedJob(version, job, earlier?.Outline ?? run.Outline, needsAll, _person.Name)
         {
             Snapshots = [.. study.Snapshots.Where(snapshot => snapshot.Name.Number > 1)],
         };

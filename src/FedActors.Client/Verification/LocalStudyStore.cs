@@ -40,6 +40,10 @@ internal sealed class LocalStudyStore(string folder, Action<string> warn)
     public KnownStudyVersions? FindStudy(string study) =>
         StudyRules.IsName(study) ? Read<KnownStudyVersions>(Path.Combine(GetStudyFolder(study), VersionFile)) : null;
 
+    /// <inheritdoc cref="FindStudy"/>
+    public SignedStudy? FindFirstVersion(string study) =>
+        StudyRules.IsName(study) ? Read<SignedStudy>(GetVersionPath(study, index: 0)) : null;
+
     /// <summary>Null if the person has submitted no such job from this machine.</summary>
     /// <param name="name">STUDY.JOB.</param>
     /// <inheritdoc cref="FindStudy" path="/exception"/>

@@ -78,9 +78,8 @@ public sealed record JobContext(JobTerms Terms, JobSettings Settings)
     /// <summary>The job as it is signed and sent.</summary>
     public CompiledJob Compile() => CompiledJob.Create(Terms, SettingsJson.Write(Settings)) with { Start = Start };
 
-    /// <summary>The same job with a revision that no hospital has. Compare such jobs to see if they ask the same.
-    /// </summary>
-    public JobContext WithoutRevision() => this with { Settings = Settings with { Revision = 0 } };
+    /// <summary>The same question, as a program with this revision of the analysis would have compiled it.</summary>
+    public JobContext WithRevision(int revision) => this with { Settings = Settings with { Revision = revision } };
 
     /// <summary>The same job with other noise. Of a signed job, an analysis may change only the clip.
     /// </summary>

@@ -25,7 +25,10 @@ public static class SettingsJson
         RespectRequiredConstructorParameters = true,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.KebabCaseLower, allowIntegerValues: false) },
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { KeepOnlySettings } },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver
+        {
+            Modifiers = { KeepOnlySettings, OptionalSettings.OmitDefaults },
+        },
     };
 
     public static string Write(object settings) => JsonSerializer.Serialize(settings, Options);

@@ -86,11 +86,8 @@ public abstract class AnalysisKind<TSettings> : AnalysisKind where TSettings : n
         ChooseDefaults(named, givenKeys, (TSettings)before, job);
 
     /// <inheritdoc/>
-    public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven)
-    {
-        var named = job with { Settings = job.Settings with { Revision = Revision } };
-        return AddDefaults(ReadSettings(job), named, isGiven);
-    }
+    public sealed override JobContext AddDefaults(JobContext job, Func<string, bool> isGiven) =>
+        AddDefaults(ReadSettings(job), job.WithRevision(Revision), isGiven);
 
     /// <inheritdoc/>
     public sealed override IEnumerable<UnusedSetting> ListIdleSettings(JobContext job) =>

@@ -85,22 +85,20 @@ public sealed class AnalysisRun
     public ImmutableArray<Fault> FindFaults(ImmutableArray<HospitalId> hospitals, string file) =>
         [.. ListFaults(hospitals).Take(MaxFaults).Select(fault => fault with { Where = $"{file}: {fault.Where}" })];
 
-    /// <summary>FA-8133 if the job names another revision of its analysis than this program computes; otherwise null.
-    /// Such a job stays readable, because a study must still count what it has cost.</summary>
+    /// <summary>FA-8133 if this program may not compute the job; otherwise null. The signed revision is a minimum,
+    /// except for a custom analysis, whose revision the officer has approved. Such a job stays readable, because a
+    /// study must still count what it has cost.</summary>
     public Fault? CheckRevision()
     {
         var jobRevision = Context.Settings.Revision;
-        if (jobRevision == Limits.Revision)
-            return null;
         if (Limits.Custom is not null)
-            return DescribeOtherCustomRevision(jobRevision);
-        var fix = jobRevision > Limits.Revision
-            ? "The hospital must update FedActors before you submit the job again."
-            : "The researcher must update FedActors, and so must every other hospital. A job that has begun, or is not "
-                + "planned, then needs a new name. A planned job needs 'fedactors study amend'.";
+            return jobRevision == Limits.Revision ? null : DescribeOtherCustomRevision(jobRevision);
+        if (jobRevision <= Limits.Revision)
+            return null;
         return new Fault(StudyFaults.OtherRevision,
             $"The job needs revision {jobRevision} of the analysis {Context.Settings.Analysis}, but FedActors "
-                + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job", fix);
+                + $"{SoftwareVersion.Text} at this hospital has revision {Limits.Revision}.", "job",
+            "The job waits until the hospital has updated FedActors.");
     }
 
     /// <inheritdoc cref="IAnalysis.ComputeRequiredSampleSize"/>

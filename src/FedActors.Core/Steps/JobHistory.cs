@@ -65,6 +65,10 @@ public sealed class JobHistory
     /// <summary>Whether <see cref="Write"/> loses nothing. A trained model needs a step that describes it.</summary>
     public bool CanBeStored => NextStep is not null && (TrainedModel is null || NextStep.Model is not null);
 
+    /// <summary>The revision of the analysis under which the sums were sealed. If it is older than this program's, a
+    /// sum opens only while both revisions derive exactly the same states and steps.</summary>
+    public int Revision { get; private init; }
+
     // The model of the last step that improved one.
     private IJobModel? TrainedModel { get; init; }
 
@@ -73,9 +77,18 @@ public sealed class JobHistory
 
     /// <param name="weights">The job's initial weights; <see cref="GlobalModel.None"/> if it names none.</param>
     /// <param name="members">The number of the study's hospitals.</param>
+    /// <param name="revision">As <see cref="Revision"/>; null for this program's.</param>
     /// <exception cref="FaultException">The weights do not fit the job.</exception>
-    public static JobHistory Begin(AnalysisRun run, GlobalModel weights, int members) =>
-        new(run, run.Start(weights), [], run.Hash) { MemberCount = members };
+    public static JobHistory Begin(AnalysisRun run, GlobalModel weights, int members, int? revision = null) =>
+        new(run, run.Start(weights), [], run.Hash)
+        {
+            MemberCount = members,
+            Revision = revision ?? run.Limits.Revision,
+        };
+
+    /// <summary>The <see cref="Revision"/> of what <see cref="Write"/> wrote; null if the parts are damaged.</summary>
+    public static int? ReadRevision(AnalysisRun run, IReadOnlyList<byte[]> parts) =>
+        parts is [var header, ..] ? OutcomeJson.Read<Stored>(header)?.GetRevision(run) : null;
 
     /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
     public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members)
@@ -94,6 +107,7 @@ public sealed class JobHistory
         return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
         {
             MemberCount = members,
+            Revision = stored.GetRevision(run),
             TrainedModel = hasTrained ? run.NextStep(state)?.Model : null,
         };
     }
@@ -101,7 +115,7 @@ public sealed class JobHistory
     /// <summary>The parts of the hospital's own file of this history. They share the state's memory.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Write() =>
     [
-        OutcomeJson.Write(new Stored(Run.Hash, State.Hash, Link, [.. Rounds])),
+        OutcomeJson.Write(new Stored(Run.Hash, State.Hash, Link, [.. Rounds]) { Revision = Revision }),
         State.Parts.Bytes.AsMemory(),
         State.Weights.ToBytes().AsMemory(),
         State.Kept.ToBytes().AsMemory(),
@@ -130,7 +144,7 @@ public sealed class JobHistory
     {
         if (_cachedShape is { } cached && ReferenceEquals(cached.Round, round))
             return cached.Shape;
-        var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Run.Limits.Revision);
+        var plan = new CanonicalWriter("FA/plan/v1").Digest(Link).Digest(State.Hash).Int32(Revision);
         round.Encoding.WriteTo(plan.Text(round.Step.Name).Int32(round.Step.Iteration));
         round.Step.Noise?.WriteTo(plan, round.Participants.Length);
         var shape = new SumShape(round.Encoding.RingBits, round.PaddedWords, round.Thresholds, plan.ToDigest());
@@ -168,6 +182,7 @@ public sealed class JobHistory
         return new JobHistory(Run, next, Rounds.Add(record), ComputeNextLink(sum), end)
         {
             MemberCount = MemberCount,
+            Revision = Revision,
             TrainedModel = end is null ? round.Step.Model ?? TrainedModel : TrainedModel,
         };
     }
@@ -225,5 +240,10 @@ public sealed class JobHistory
 
     private sealed record DescribedRound(RoundTask Round, SumShape Shape);
 
-    private sealed record Stored(Digest Run, Digest State, Digest Link, ImmutableArray<RoundRecord> Rounds);
+    private sealed record Stored(Digest Run, Digest State, Digest Link, ImmutableArray<RoundRecord> Rounds)
+    {
+        public int? Revision { get; init; }
+
+        public int GetRevision(AnalysisRun run) => Revision ?? run.Context.Settings.Revision;
+    }
 }

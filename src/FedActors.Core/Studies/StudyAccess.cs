@@ -37,6 +37,10 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
     public static StudyAccess Derive(AnalysisRun job, ImmutableArray<HospitalId> hospitals, long policyMinCount) =>
         Derive([StudyJob.Of(job, hospitals)], explores: false, job.Context.MinimumCount, policyMinCount);
 
+    /// <summary>The level that a study and these jobs need under any policy.</summary>
+    public static AccessLevel DeriveLevel(StudyPlan study, IEnumerable<StudyJob> jobs) =>
+        Derive(study, jobs, policyMinCount: 0).Level;
+
     public bool Has(AccessFeature feature) => Needs.Any(need => need.Feature == feature);
 
     /// <summary>FA-8132 if the study needs more than this level; otherwise null. It names each feature above the level.

@@ -32,6 +32,8 @@ public sealed record StudyJob
         RunsScript = run.Limits.RunsScript;
         Custom = run.Limits.Custom;
         RevisionFault = run.CheckRevision();
+        if (Custom is null && run.Limits.Revision > run.Context.Settings.Revision)
+            NewerRevision = run.Limits.Revision;
     }
 
     public AnalysisRun Run => OpenRun!();
@@ -69,6 +71,10 @@ public sealed record StudyJob
 
     /// <inheritdoc cref="AnalysisRun.CheckRevision"/>
     public Fault? RevisionFault { get; }
+
+    /// <summary>The revision with which this program computes the job, if it is newer than the signed one; otherwise
+    /// null.</summary>
+    public int? NewerRevision { get; }
 
     /// <summary>As <see cref="SignedJob.NeedsAll"/>. For a planned job: as a researcher's program will sign it.
     /// </summary>

@@ -123,8 +123,25 @@ public sealed class StudyReader(AnalysisFactory analyses)
         return facts with { OpenRun = open };
     }
 
-    /// <summary>Checks a study, and returns its planned jobs.</summary>
+    /// <summary>Checks a new study, and returns its planned jobs.</summary>
     /// <exception cref="FaultException">The study or one of its jobs has faults.</exception>
+    public PlannedJobs CheckPlanned(SignedStudy study)
+    {
+        var jobs = ReadPlanned(study);
+        var faulty = jobs.Unknown.FirstOrDefault(
+            job => !job.Why.Number.IsAnyOf(JobFaults.UnknownAnalysis, InputFaults.UnknownKey));
+        if (faulty is not null)
+            throw new FaultException(faulty.Faults);
+        if (!jobs.FitBudget)
+            throw new FaultException(new Fault(JobFaults.StudyBudgetSpent,
+                $"The planned jobs together cost more than the study's {study.Plan.Budget}.", "study.privacy",
+                "Raise the study's epsilon or delta, or lower those of the jobs."));
+        return jobs;
+    }
+
+    /// <summary>The planned jobs of a study that has passed <see cref="CheckPlanned"/>, perhaps before an update. A job
+    /// that this version refuses does not affect the others.</summary>
+    /// <exception cref="FaultException">The study itself has faults.</exception>
     public PlannedJobs ReadPlanned(SignedStudy study) =>
         _planned.GetOrAdd(study.Hash, () => ValidateAndReadPlanned(study));
 
@@ -140,11 +157,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
                 StudyRules.OutOfRange("privacy", "Specify an epsilon above 0 and a delta between 0 and 1."));
 
         var jobs = ReadPlannedJobs(study);
-        if (!FitsBudget(plan, jobs.Known, []))
-            throw new FaultException(new Fault(JobFaults.StudyBudgetSpent,
-                $"The planned jobs together cost more than the study's {plan.Budget}.", "study.privacy",
-                "Raise the study's epsilon or delta, or lower those of the jobs."));
-        return jobs;
+        return jobs with { FitBudget = FitsBudget(plan, jobs.Known, []) };
     }
 
     private PlannedJobs ReadPlannedJobs(SignedStudy study)
@@ -158,9 +171,9 @@ public sealed class StudyReader(AnalysisFactory analyses)
                 known.Add(ReadJob(study, job, $"study.jobs, job {index + 1}"));
             }
             catch (FaultException e)
-                when (e.Faults[0].Number.IsAnyOf(JobFaults.UnknownAnalysis, InputFaults.UnknownKey))
+                when (!e.Faults[0].Number.IsAnyOf(StudyFaults.TooCostly, StudyFaults.OnlyNodeCanRead))
             {
-                unknown.Add(new UnknownJob(job.Terms.Name, e.Faults[0]));
+                unknown.Add(new UnknownJob(job.Terms.Name, [.. e.Faults]));
             }
         }
         return new PlannedJobs(known.ToImmutable(), unknown.ToImmutable());
@@ -213,13 +226,20 @@ public sealed class StudyReader(AnalysisFactory analyses)
 }
 
 /// <summary>The jobs that are planned in a study.</summary>
-/// <param name="Unknown">Those with an analysis or a setting that this node does not know. A hospital declines them,
-/// and serves the others.</param>
+/// <param name="Unknown">Those that this node cannot read, for example because it does not know their analysis. A
+/// hospital declines them, and serves the others.</param>
 public sealed record PlannedJobs(ImmutableArray<StudyJob> Known, ImmutableArray<UnknownJob> Unknown)
 {
+    /// <summary>Whether the study's budget pays for the known jobs.</summary>
+    public bool FitBudget { get; init; }
+
     /// <summary>Whether exactly this job is among the known ones. How long the hub waits does not matter.</summary>
     public bool Contains(StudyJob job) => Known.Any(planned => planned.Hash == job.Hash);
 }
 
 /// <param name="Name">The name in the job file.</param>
-public sealed record UnknownJob(string Name, Fault Why);
+/// <param name="Faults">At least one.</param>
+public sealed record UnknownJob(string Name, ImmutableArray<Fault> Faults)
+{
+    public Fault Why => Faults[0];
+}

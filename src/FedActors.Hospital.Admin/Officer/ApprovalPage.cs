@@ -102,7 +102,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
         if (review.RequestedVersion.Plan.Budget is not { } budget)
             yield break;
-        var spent = StudyReader.ComputeTotalEpsilon([.. study.ListPrivateJobs(review.Reader)], budget.Delta);
+        var begun = study.ListPrivateJobs().Select(job => study.TryRead(job, review.Reader)).OfType<StudyJob>();
+        var spent = StudyReader.ComputeTotalEpsilon([.. begun], budget.Delta);
         if (study.WasApproved)
             yield return new("Study budget",
                 $"The study may spend {budget}. Spent so far: epsilon {ResultText.PrivacyBound(spent)}.");

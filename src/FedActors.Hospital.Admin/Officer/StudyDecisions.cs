@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Studies;
 using FedActors.Datasets;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
@@ -164,6 +165,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             OptOuts = candidate.OptOuts.Hash,
             Keys = keys,
             UnknownJobs = ListUnshownJobs(study, isRenewal ? study.Signed : review.RequestedVersion),
+            Access = isRenewal ? study.Approval!.Access : StudyAccess.DeriveLevel(plan, review.Planned),
         };
         RecordIfUnchanged(study, () =>
         {

@@ -394,7 +394,7 @@ public sealed record StudyReview(
         foreach (var job in Reader.ReadPlanned(RequestedVersion).Known)
         {
             if (!Study.HasBegun(job) && job.RevisionFault is { } revisionFault)
-                yield return $"The node will decline the planned job {job.ShortName}. "
+                yield return $"The node cannot run the planned job {job.ShortName}. "
                     + $"{revisionFault.Code}: {revisionFault.What} {revisionFault.Fix}";
         }
     }

@@ -82,7 +82,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 };
             LogPendingRequest(studyLog, answer);
             if (answer.Verdict is Verdict.Approved or Verdict.Pending)
-                answer = WithDeclinedJob(WithFileObstacle(answer, studyLog), studyLog);
+                answer = WithRevision(WithDeclinedJob(WithFileObstacle(answer, studyLog), studyLog), studyLog);
             yield return studyLog.FindStudy(request) is null ? answer : answer.SignedBy(site.Security.Key);
         }
     }
@@ -130,9 +130,34 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             return answer;
         if (study.FindDeclinedJob(_studies.Reader) is not { } declined)
             return answer;
-        var (name, fault) = declined;
-        var note = $"This hospital will decline job {name}. {fault.Code}: {fault.What} {fault.Fix}";
+        var fault = declined.Why;
+        var note = $"This hospital cannot run job {declined.Name}. {fault.Code}: {fault.What} {fault.Fix}";
         return answer with { Reason = $"{answer.Reason} {note}".TrimStart() };
+    }
+
+    // The hub holds a job back until all its hospitals have the same revision.
+    private RequestVerdict WithRevision(RequestVerdict answer, StudyLog studyLog)
+    {
+        if (answer.Verdict != Verdict.Approved || studyLog.FindJob(answer.Request) is not { } job)
+            return answer;
+        var revision = studyLog.GetStudy(job).Read(job, _studies.Reader).NewerRevision;
+        if (revision is null)
+            return answer;
+        var hasSpentBudget = job.Signed.Outline.HasNoise && WasInterrupted(job, revision);
+        return answer with { Revision = revision, Number = hasSpentBudget ? StudyFaults.JobInterrupted : null };
+    }
+
+    private bool WasInterrupted(JobEntry job, int? revision)
+    {
+        try
+        {
+            return site.ReleaseRecord?.FindLast(job.Name).IsBefore(revision) == true;
+        }
+        // Nothing leaves without the release record, and the job's next round reports its fault.
+        catch (FaultException)
+        {
+            return false;
+        }
     }
 
     private StudyUse DescribeUse(StudyEntry study, DateTimeOffset now)
@@ -244,7 +269,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             RequireCapacity(studyLog, study.Author);
         // Reading costs the most, so it comes last.
         var cost = _throttle.Admit(studyLog, study);
-        _studies.Reader.ReadPlanned(study);
+        _studies.Reader.CheckPlanned(study);
         _studies.OnAdmitted(study.Plan.Jobs);
         var keys = MemberKey.List(study.Plan, facts.Roster);
         return new StudyEvent.StudyReceived(facts.Now, study, site.Hospital) { Keys = keys, Cost = cost };

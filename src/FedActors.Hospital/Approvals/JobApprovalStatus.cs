@@ -53,8 +53,15 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
     public Fault? FindExcess() => FindExcess(study.Newest, isApproved: false) ?? FindExcess(study.Signed);
 
     /// <summary>Why the job needs a decision, in sentences; null if it needs none.</summary>
-    public string? ExplainRequiredDecision() =>
-        entry is { Begun: null, Decision: null } ? FindRefusal(study.Newest) ?? FindRefusal(study.Signed) : null;
+    public string? ExplainRequiredDecision()
+    {
+        if (entry.Decision is not null)
+            return null;
+        if (NeedsMoreAccess())
+            return "With this hospital's version of FedActors, the job needs a higher access level than the data "
+                + "officer has approved, so it needs a decision.";
+        return entry.Begun is null ? FindRefusal(study.Newest) ?? FindRefusal(study.Signed) : null;
+    }
 
     /// <summary>
     /// The first job among the sources of this job's model that the officer has not seen; null if there is none. A job
@@ -162,6 +169,10 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
     private IEnumerable<StudyJob> ListPlanned(SignedStudy version) => reader.ReadPlanned(version).Known
         .Where(job => !study.Approval!.UnknownJobs.Contains(job.ShortName));
 
+    // An update never widens an approval.
+    private bool NeedsMoreAccess() => _job.NewerRevision is not null && IsPlanned
+        && StudyAccess.DeriveLevel(study.Plan, [_job]) > study.Approval!.Access;
+
     // A planned job runs once on the same data. A renewal or another set of hospitals gives it other data.
     private bool IsPlannedIn(SignedStudy version)
     {
@@ -185,7 +196,10 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
     private bool FitsBudgetOf(SignedStudy version)
     {
         var planned = reader.ReadPlanned(version);
-        var others = study.ListPrivateJobs(reader).Append(_job).Where(job => !planned.Contains(job)).ToList();
-        return others.Count == 0 || StudyReader.FitsBudget(version.Plan, planned.Known, others);
+        var jobs = study.ListPrivateJobs().Append(entry).ToList();
+        if (jobs.TrueForAll(job => version.Plan.Jobs.Any(other => other.Hash == job.Signed.Compiled.Hash)))
+            return planned.FitBudget;
+        var others = jobs.Select(job => study.Read(job, reader)).Where(job => !planned.Contains(job));
+        return StudyReader.FitsBudget(version.Plan, planned.Known, others);
     }
 }

@@ -60,6 +60,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         {
             SnapshotName = study.Snapshot,
             Readers = study.Readers,
+            Revision = study.TryRead(job, reader)?.NewerRevision,
         };
     }
 
@@ -182,7 +183,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         // A newer version may refuse a job that an older one has accepted.
         catch (FaultException e)
         {
-            return CreateRefusedVerdict(job, e.Faults[0].Number, e.Faults[0].What);
+            return CreateRefusedVerdict(job, e.Faults[0].Number, $"{e.Faults[0].What} {e.Faults[0].Fix}");
         }
     }
 
@@ -191,13 +192,25 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         : CreatePendingVerdict(
             job, HospitalFaults.PolicyUnusable, "This hospital's policy file has an error, so it releases nothing.");
 
-    private RequestVerdict? EvaluateRevision(JobEntry job) =>
-        ReadJob(job).RevisionFault is { } revisionFault
-            ? CreateRefusedVerdict(job, revisionFault.Number, $"{revisionFault.What} {revisionFault.Fix}")
-            : null;
+    private RequestVerdict? EvaluateRevision(JobEntry job)
+    {
+        var read = ReadJob(job);
+        if (read.RevisionFault is not { } fault)
+            return null;
+        var verdict = read.Custom is null ? Verdict.Pending : Verdict.Refused;
+        return new RequestVerdict(job.Hash, verdict, $"{fault.What} {fault.Fix}", fault.Number);
+    }
 
     // The hub schedules by the outline, and shows it to operators.
-    private RequestVerdict? EvaluateOutline(JobEntry job) => job.Signed.Outline == ReadJob(job).Run.Outline
+    private bool HasTrueOutline(JobEntry job)
+    {
+        var read = ReadJob(job);
+        return read.NewerRevision is null
+            ? job.Signed.Outline == read.Run.Outline
+            : job.Signed.Outline.HasSameRules(read.Run.Outline);
+    }
+
+    private RequestVerdict? EvaluateOutline(JobEntry job) => HasTrueOutline(job)
         ? null
         : CreateRefusedVerdict(
             job, JobFaults.OfferNotSigned, "The job's outline does not follow from its settings. Submit it with "
@@ -262,6 +275,10 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
                     + "the study.");
         if (excess is not null)
             return CreateRefusedVerdict(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
+        if (!fitsBudget && status.IsPlanned && ReadJob(job).NewerRevision is not null)
+            return CreatePendingVerdict(job, JobFaults.StudyBudgetSpent,
+                $"With this hospital's version of FedActors, the study would exceed its budget of {study.Plan.Budget}. "
+                    + "The job waits for an amendment.");
         if (!fitsBudget)
             return CreateRefusedVerdict(job, JobFaults.StudyBudgetSpent,
                 $"With its planned and earlier jobs, the study would exceed its budget of {study.Newest.Plan.Budget}.");

@@ -116,6 +116,19 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
             HasExplored = job.HasExplored,
         };
 
+    /// <summary>Null if this version refuses a job that an older one has accepted. Such a job cannot run.</summary>
+    public StudyJob? TryRead(JobEntry job, StudyReader reader)
+    {
+        try
+        {
+            return Read(job, reader);
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>The jobs that count towards the access level of a version: its planned jobs, and those without
     /// differential privacy or with a custom analysis that have begun, or that the officer has approved by name.
     /// </summary>
@@ -138,7 +151,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     {
         var planned = TryReadPlannedJobs(Newest, reader);
         var outdated = planned.Known.Where(job => job.RevisionFault is not null && !HasBegun(job))
-            .Select(job => new UnknownJob(job.ShortName, job.RevisionFault!));
+            .Select(job => new UnknownJob(job.ShortName, [job.RevisionFault!]));
         return planned.Unknown.Concat(outdated).FirstOrDefault();
     }
 
@@ -171,8 +184,8 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         Jobs.Find(other => other.Name == job.Signed.Terms.EarlierJob);
 
     /// <summary>The jobs with differential privacy that have begun.</summary>
-    public IEnumerable<StudyJob> ListPrivateJobs(StudyReader reader) =>
-        Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise).Select(job => Read(job, reader));
+    public IEnumerable<JobEntry> ListPrivateJobs() =>
+        Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise);
 
     /// <summary>The exploratory jobs that have begun, in all versions.</summary>
     public int CountExplored() => Jobs.Count(job => job.HasExplored);
@@ -252,19 +265,6 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         catch (FaultException)
         {
             return new PlannedJobs(Known: [], Unknown: []);
-        }
-    }
-
-    // A newer version of FedActors may refuse a job that an older one has accepted. Such a job cannot run.
-    private StudyJob? TryRead(JobEntry job, StudyReader reader)
-    {
-        try
-        {
-            return Read(job, reader);
-        }
-        catch (FaultException)
-        {
-            return null;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using FedActors.Core.Studies;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -80,6 +81,10 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>The planned jobs that this node could not show the officer, by their names in the job files. If a
         /// later version can read them, they count as not planned.</summary>
         public ImmutableArray<string> UnknownJobs { get; init; } = [];
+
+        /// <summary>The access level of the planned jobs that the officer has seen; null if it was not recorded.
+        /// </summary>
+        public AccessLevel? Access { get; init; }
 
         /// <summary>Names the list of opt-outs that the snapshot follows; default if it was empty.</summary>
         public Digest OptOuts { get; init; }

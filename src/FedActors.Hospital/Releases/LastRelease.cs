@@ -15,18 +15,38 @@ public sealed record LastRelease(int Round, string? State)
 
     /// <summary>Whether the job may add no further entry. A hub that repeats its questions must not fill the disk.
     /// </summary>
-    public bool IsFull => Entries >= SpareEntries + 2L * Round;
+    public bool IsFull => Entries >= SpareEntries + 2L * Rounds;
 
     /// <summary>Whether the hospital has rejected any sum of the job.</summary>
     public bool HasRejected { get; private init; }
 
+    /// <inheritdoc cref="ReleaseEntry.Revision"/>
+    public int? Revision { get; private init; }
+
+    // The rounds of the runs that an update has interrupted.
+    private int EarlierRounds { get; init; }
+
+    private int Rounds => EarlierRounds + Round;
+
+    /// <summary>Whether the hospital has released a vector, and computed it with an older revision than this one.
+    /// </summary>
+    /// <param name="revision">Null for the signed one.</param>
+    public bool IsBefore(int? revision) => Round > 0 && Nullable.Compare(Revision, revision) < 0;
+
     public LastRelease After(ReleaseEntry entry) => Follow(entry) with { Entries = Entries + 1 };
 
-    public LastRelease AfterVector(int round, string? state) => this with { Round = round, State = state };
+    public LastRelease AfterVector(int round, string? state, int? revision) =>
+        this with
+        {
+            Round = round,
+            State = state,
+            Revision = revision,
+            EarlierRounds = IsBefore(revision) ? Rounds : EarlierRounds,
+        };
 
     private LastRelease Follow(ReleaseEntry entry) => entry switch
     {
-        { Kind: ReleaseKind.Vector, Round: { } round } => AfterVector(round, entry.State),
+        { Kind: ReleaseKind.Vector, Round: { } round } => AfterVector(round, entry.State, entry.Revision),
         { Kind: ReleaseKind.Rejection } => this with { HasRejected = true },
         _ => this,
     };

@@ -49,6 +49,9 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <inheritdoc cref="Core.Steps.Step.Name"/>
     public string? Step { get; init; }
 
+    /// <inheritdoc cref="JobAuthorization.Revision"/>
+    public int? Revision { get; init; }
+
     /// <summary>The job's privacy mode; <c>off</c> without noise.</summary>
     public string? Noise { get; init; }
 
@@ -83,6 +86,7 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
             Attempt = offer.Id.Attempt,
             Columns = run.Limits.Columns,
             Step = round.Step.Name,
+            Revision = authorization.Revision,
             Noise = EnumText.Of(run.Context.Privacy.Mode),
             Bytes = (long)round.PaddedWords * round.Encoding.ValueBytes,
             State = $"{round.State.Hash}",

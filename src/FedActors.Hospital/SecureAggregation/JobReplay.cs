@@ -31,6 +31,9 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     private long _unstoredBytes;
     private int _rejections;
 
+    // The revision of the analysis that the rounds have; null for the signed one.
+    private int? _revision;
+
     /// <summary>Null until the hospital has the job's start.</summary>
     public JobHistory? History { get; private set; }
 
@@ -56,6 +59,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
                 "The job started with a different plan. Give it a new name.");
         if (context.Site.Studies?.FindObstacle(context.SignedJob.Compiled) is { } obstacle)
             throw new RoundRefusedException(DropReason.ApprovalPending, obstacle.Number, obstacle.What);
+        AcceptRevision(request.Revision, context);
         _nominalPatients = request.NominalPatients;
         _isClosed = ClosedSubmissions.Contains(request.Submission, context);
         _hasLastResult = null;
@@ -66,16 +70,19 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         Math.Max(ReadLastRelease(context).Round, History?.Rounds.Count ?? 0);
 
     public LastRelease ReadLastRelease(AggregationContext context) =>
-        _lastRelease ??= context.UseDisk(() => context.Site.ReleaseRecord?.FindLast(context.JobName))
-            ?? LastRelease.None;
+        _lastRelease ??= JobRestart.ReadLastRelease(_revision, context);
 
     /// <summary>The release record has a vector for the next round.</summary>
-    public void RecordRelease() => _lastRelease = _lastRelease!.AfterVector(History!.NextRound, History.StateHash);
+    public void RecordRelease() =>
+        _lastRelease = _lastRelease!.AfterVector(History!.NextRound, History.StateHash, _revision);
 
     /// <summary>Checks that the job may go on. Without differential privacy, a second model would reveal the sums in
     /// between.</summary>
     public void RequireOpen(AggregationContext context)
     {
+        if (IsUpdated(context))
+            throw new RoundRefusedException(DropReason.ApprovalPending, StudyFaults.OtherRevision,
+                "This hospital has a newer revision of the analysis. The hub and the other hospitals must update too.");
         _hasLastResult ??= !context.SignedJob.Outline.HasNoise
             && StoredResult.Read(context.JobName, context) is not null;
         if (_hasLastResult.Value)
@@ -115,7 +122,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
 
     /// <inheritdoc cref="StartWeights.Expects"/>
     public bool ExpectsStart(Payload file, AggregationContext context) =>
-        new StartWeights(_nominalPatients, context).Expects(file);
+        CreateStart(context).Expects(file);
 
     /// <summary>Applies the aggregates that the hospital has requested.</summary>
     /// <param name="before">The round of the hub's question.</param>
@@ -133,7 +140,7 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
     public void Begin(Payload sent, SecretKey jobKey, AggregationContext context)
     {
         WarmStartResult.Import(sent, jobKey, context);
-        Begin(() => new StartWeights(_nominalPatients, context).TryBegin()!, context);
+        Begin(() => CreateStart(context).TryBegin()!, context);
     }
 
     /// <summary>
@@ -180,9 +187,27 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
                 new RoundRefusal(DropReason.Ahead, $"It has reached aggregation {reachedRound} of this job."));
     }
 
+    // An updated hospital answers no round of an older revision, but it may still sign the model of those rounds.
+    private bool IsUpdated(AggregationContext context) => _revision != context.Authorization.Revision;
+
+    private void AcceptRevision(int? revision, AggregationContext context)
+    {
+        if (Nullable.Compare(revision, context.Authorization.Revision) > 0)
+            throw new RoundRefusedException(DropReason.ApprovalPending, StudyFaults.OtherRevision,
+                "The other hospitals have a newer revision of the analysis, so this hospital must update FedActors.");
+        if (revision == _revision)
+            return;
+        JobRestart.DiscardHeldResult(revision, context);
+        Forget();
+        _revision = revision;
+        _lastRelease = null;
+    }
+
+    private StartWeights CreateStart(AggregationContext context) => new(_nominalPatients, _revision, context);
+
     private bool TryBegin(AggregationContext context)
     {
-        var start = new StartWeights(_nominalPatients, context);
+        var start = CreateStart(context);
         if ((context.Site.SharedHistory?.Newest ?? start.TryBegin()) is not { } first)
             return false;
         Begin(() => first, context);
@@ -219,6 +244,9 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
             buffers.ReturnIfRented(words);
         }
 
+        if (next is null && IsUpdated(context))
+            throw new RoundRefusedException(DropReason.CannotCatchUp, StudyFaults.JobInterrupted,
+                "This hospital's version of FedActors computes the job differently, so it cannot derive its model.");
         History = next ?? throw RecordRejection(id, isWellFormed ? sum.ListHospitals() : [], context);
         _formerModel = before.State.Weights;
         if (context.SignedJob.Outline.HasNoise)

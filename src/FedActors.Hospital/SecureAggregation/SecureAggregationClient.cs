@@ -163,7 +163,10 @@ internal sealed class SecureAggregationClient : ISumProtection
             var exchange = new KeyExchange(context.Site.ToSigner(), context.SignedJob.Hash, lastRound, reviews, head);
             _handshake = new Handshake(request.Ticket, exchange, context.Witness);
         }
-        return new KeyProtocol.AnnouncementSent(request.Id, request.Ticket, _handshake.Exchange.Announcement);
+        return new KeyProtocol.AnnouncementSent(request.Id, request.Ticket, _handshake.Exchange.Announcement)
+        {
+            Revision = context.Authorization.Revision,
+        };
     }
 
     // The ledger must contain every head that this hospital has signed.

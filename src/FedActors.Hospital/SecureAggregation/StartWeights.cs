@@ -14,7 +14,8 @@ namespace FedActors.Hospital.SecureAggregation;
 /// <see cref="RoundRefusedException"/> if the job cannot start here.
 /// </summary>
 /// <param name="nominalPatients">What the hub has added.</param>
-internal sealed class StartWeights(long nominalPatients, AggregationContext context)
+/// <param name="revision">Of the job's rounds; null for the signed one.</param>
+internal sealed class StartWeights(long nominalPatients, int? revision, AggregationContext context)
 {
     // The hospital has not seen the result that it imports. So it knows only a limit of its length.
     private const long ImportTimeout = 128 << 20;
@@ -87,7 +88,7 @@ internal sealed class StartWeights(long nominalPatients, AggregationContext cont
     {
         try
         {
-            return JobHistory.Begin(run, weights, context.StudyHospitals.Length);
+            return JobHistory.Begin(run, weights, context.StudyHospitals.Length, GetRevision(run));
         }
         catch (FaultException e)
         {
@@ -95,8 +96,13 @@ internal sealed class StartWeights(long nominalPatients, AggregationContext cont
         }
     }
 
+    private int GetRevision(AnalysisRun run) =>
+        revision == context.Authorization.Revision ? run.Limits.Revision : revision ?? run.Context.Settings.Revision;
+
+    // A job that starts again after an update ignores the state of its interrupted run.
     private JobHistory? Load(AnalysisRun run) =>
         context.Read(context.JobName, JobFileKind.State) is { } parts
+        && JobHistory.ReadRevision(run, parts) == GetRevision(run)
             ? JobHistory.Read(run, parts, context.StudyHospitals.Length)
             : null;
 }

@@ -69,6 +69,8 @@ internal static class RoundCommands
         {
             job = await hub.GetJobAsync(job.Name, cancellationToken);
             var records = await hub.GetRecordsAsync(job, cancellationToken);
+            // A job starts again after an update.
+            shownRounds = Math.Min(shownRounds, records.Committed.Length);
             for (; shownFailures < records.Failures.Length; shownFailures++)
                 yield return RoundReport.ToReply(records.Failures[shownFailures]);
             if (shownRounds < records.Committed.Length)

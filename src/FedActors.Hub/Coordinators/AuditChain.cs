@@ -24,6 +24,12 @@ internal static class AuditChain
         new CanonicalWriter("FA/audit-roster/v1").Digest(previous).Int64(change.At.UtcTicks).Hospitals(change.Roster)
             .ToDigest();
 
+    /// <summary>The link with which a job starts again.</summary>
+    /// <param name="previous">The last link of the interrupted run.</param>
+    public static Digest After(Digest previous, FederationEvent.RevisionRaised raised) =>
+        new CanonicalWriter("FA/audit-revision/v1").Digest(previous).Int64(raised.At.UtcTicks).Int32(raised.Revision)
+            .ToDigest();
+
     /// <summary>The link after hospitals have rejected the last committed sum.</summary>
     /// <param name="previous">The link of that sum.</param>
     public static Digest After(Digest previous, FederationEvent.AttemptFailed rejection) =>

@@ -208,7 +208,8 @@ internal sealed class CoordinatorMachine : StateMachine
         }
 
         Record(((Decision<FederationEvent>.Accepted)decision).Events);
-        var job = new RunningJob(start, _hub, Now);
+        Record(_state.DecideRevision(start.Revision, start.Job.Outline.HasNoise, Now));
+        var job = new RunningJob(start, _state.Revision, _hub, Now);
         _job = job;
         var heads = _state.Witness.Of(_state.Roster);
         job.Witness = job.Witness.Remember(heads);
@@ -282,6 +283,13 @@ internal sealed class CoordinatorMachine : StateMachine
         if (!opening.IsOver)
             return;
         _opening = null;
+        // The scheduler decides what becomes of a job after an update.
+        if (!job.IsConcluding && job.Revisions.Updated.ToList() is [_, ..] updated)
+        {
+            Wait(job, $"{string.Join(", ", updated)} updated to a newer revision of the analysis.");
+            return;
+        }
+
         job.ExcludedHospitals.Clear();
         foreach (var dropout in opening.Excluded)
             NoteOutside(job, dropout);
@@ -385,8 +393,8 @@ internal sealed class CoordinatorMachine : StateMachine
             return;
         if (HospitalSet.Contains(generation.Members, answer.Hospital))
             return;
-        if (answer is KeyProtocol.AnnouncementSent)
-            job.NeedsNewKeys = true;
+        if (answer is KeyProtocol.AnnouncementSent sent)
+            job.NeedsNewKeys |= Nullable.Compare(sent.Revision, _state.Revision) >= 0;
         else if (answer is RoundProtocol.Declined declined)
             NoteOutside(job, Dropout.Of(declined, RoundPhase.Keys));
     }
@@ -546,7 +554,7 @@ internal sealed class CoordinatorMachine : StateMachine
         var participants = _state.Rounds[^1].Sum.Offer.Participants;
         var threshold = job.Signed.Quorum.ChooseThresholds(participants.Length).SignatureThreshold;
         _agreement = new ResultAgreement(
-            _state.Next, _state.Generation!, [.. signers], threshold, job.Terms.PhaseDeadline, _hub, Effects);
+            _state.Next, _state.Generation!, [.. signers], threshold, job, _hub, Effects);
         _agreement.Begin(Now);
         AdvanceConclusion(job, _agreement);
     }

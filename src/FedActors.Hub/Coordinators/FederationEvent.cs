@@ -22,6 +22,10 @@ public abstract record FederationEvent(DateTimeOffset At)
     /// <summary>Hospitals joined or left the federation. The next round invites from this list.</summary>
     public sealed record RosterChanged(DateTimeOffset At, ImmutableArray<HospitalId> Roster) : FederationEvent(At);
 
+    /// <summary>The hospitals have updated to a newer revision of the analysis. The job starts with it from round 1.
+    /// </summary>
+    public sealed record RevisionRaised(DateTimeOffset At, int Revision) : FederationEvent(At);
+
     /// <summary>The hospitals have agreed on keys. The next offer is the key generation's first.</summary>
     public sealed record GenerationBegun(DateTimeOffset At, GenerationName Generation) : FederationEvent(At);
 

@@ -31,6 +31,9 @@ internal sealed record FederationState
 
     public ImmutableArray<HospitalId> Roster { get; private init; } = [];
 
+    /// <summary>The revision of the analysis that the rounds have; null for the signed one.</summary>
+    public int? Revision { get; private init; }
+
     /// <summary>The newest key generation; null before the first.</summary>
     public GenerationName? Generation { get; private init; }
 
@@ -92,6 +95,16 @@ internal sealed record FederationState
             : Decision<FederationEvent>.Accept(new FederationEvent.RosterChanged(now, roster.Sort()));
     }
 
+    /// <summary>The event that moves the job to the hospitals' revision; none if it has that revision, or must keep its
+    /// rounds because they have cost privacy budget or led to a result.</summary>
+    public ImmutableArray<FederationEvent> DecideRevision(int? revision, bool hasNoise, DateTimeOffset now)
+    {
+        var keepsRounds = Result is not null || (hasNoise && !Rounds.IsEmpty);
+        if (keepsRounds || Nullable.Compare(revision, Revision) <= 0)
+            return [];
+        return [new FederationEvent.RevisionRaised(now, revision!.Value)];
+    }
+
     /// <summary>The event that closes an open attempt of an earlier submission; none if there is no such attempt. A
     /// restarted hub can end a job without its coordinator, and the old attempt would get its old answers.</summary>
     public ImmutableArray<FederationEvent> CloseAttemptBefore(DateTimeOffset submitted, DateTimeOffset now)
@@ -144,6 +157,7 @@ internal sealed record FederationState
             this with { Job = e.Job, Signed = e.Signed, Roster = e.Roster, Link = AuditChain.Begin(e) },
         _ when Job is null => throw CreateUnexpectedEventException(@event),
         FederationEvent.RosterChanged e => this with { Roster = e.Roster, Link = AuditChain.After(Link, e) },
+        FederationEvent.RevisionRaised e => StartAgain(e),
         FederationEvent.GenerationBegun e => this with { Generation = e.Generation, Serial = 0, Open = null },
         FederationEvent.OfferMade e when e.Offer.Id == Next && e.Offer.Generation == Generation?.Id
             && e.Offer.Serial > Serial =>
@@ -177,6 +191,23 @@ internal sealed record FederationState
 
     private InvalidOperationException CreateUnexpectedEventException(FederationEvent @event) =>
         new($"After {Rounds.Count} aggregations of '{Job}' there can be no {@event.GetType().Name}.");
+
+    // The attempts of the interrupted run keep their numbers, because each attempt has a journal of its own.
+    private FederationState StartAgain(FederationEvent.RevisionRaised raised)
+    {
+        var attempts = Rounds.Select(round => round.Record.Id).Concat(Open is null ? [] : [Open.Offer.Id]);
+        return Empty with
+        {
+            Job = Job,
+            Signed = Signed,
+            Roster = Roster,
+            Revision = raised.Revision,
+            Link = AuditChain.After(Link, raised),
+            Witness = Witness,
+            Failures = Failures,
+            FailedAttempts = FailedAttempts.SetItems(attempts.Select(id => KeyValuePair.Create(id.Round, id.Attempt))),
+        };
+    }
 
     private FederationState WithFailure(FederationEvent.AttemptFailed failure) => this with
     {

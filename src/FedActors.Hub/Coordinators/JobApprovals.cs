@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
@@ -23,6 +24,30 @@ public sealed record JobApprovals(
     /// <summary>The hospitals at which the job waits for a person, sorted.</summary>
     public ImmutableArray<HospitalId> Pending =>
         Hospitals.RemoveAll(hospital => Answers.GetValueOrDefault(hospital)?.Verdict != Verdict.Pending);
+
+    /// <summary>The newest revision of the analysis at a hospital that has approved the job; null for the signed one.
+    /// </summary>
+    public int? Revision => Answers.Values.Max(answer => answer.Revision);
+
+    /// <summary>The hospitals that must update before the job can run, sorted.</summary>
+    public ImmutableArray<HospitalId> Outdated
+    {
+        get
+        {
+            var newest = Revision;
+            return Hospitals.RemoveAll(hospital => Answers.GetValueOrDefault(hospital) switch
+            {
+                { Verdict: Verdict.Approved } answer => answer.Revision == newest,
+                { Verdict: Verdict.Pending } answer => answer.Number != StudyFaults.OtherRevision,
+                _ => true,
+            });
+        }
+    }
+
+    /// <summary>The hospitals that have spent budget on the job, and have since updated to a newer revision, sorted.
+    /// </summary>
+    public ImmutableArray<HospitalId> Interrupted =>
+        Hospitals.RemoveAll(hospital => Answers.GetValueOrDefault(hospital)?.Number != StudyFaults.JobInterrupted);
 
     /// <summary>Why a round cannot count on this hospital; null if it has approved the job.</summary>
     public string? ExplainAbsence(HospitalId hospital) => Answers.GetValueOrDefault(hospital) switch

@@ -37,6 +37,10 @@ public static class JobProtocol
 
         /// <summary>Whether the job makes no further round, and only asks the hospitals for its newest model.</summary>
         public bool WantsNewestModel { get; init; }
+
+        /// <inheritdoc cref="JobApprovals.Revision"/>
+        public int? Revision { get; init; }
+
         /// <summary>Heads of privacy ledgers that the hub knows from other jobs.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
 

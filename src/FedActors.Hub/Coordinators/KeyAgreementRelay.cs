@@ -47,7 +47,11 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
     {
         var signed = job.Signed;
         var ledgers = signed.Outline.HasNoise ? job.Witness.GetHeads(hospital) : [];
-        return new(id, ticket, signed.Hash, job.Start.NominalPatients, [.. ledgers]) { Submission = signed.Signature };
+        return new(id, ticket, signed.Hash, job.Start.NominalPatients, [.. ledgers])
+        {
+            Submission = signed.Signature,
+            Revision = job.Revisions.Current,
+        };
     }
 
     public void Begin(IEnumerable<HospitalId> candidates, DateTimeOffset now)
@@ -66,7 +70,7 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         {
             case AnnouncementSent sent
                 when _generation is null && sent.Ticket == _ticket && _pending.Take(sent.Hospital):
-                OnAnswer(sent.Announcement);
+                OnAnswer(sent);
                 break;
             case Keys keys when keys.Generation == _generation && _pending.Take(keys.Hospital):
                 Take(keys);
@@ -109,12 +113,16 @@ internal sealed class KeyAgreementRelay(RoundId id, RunningJob job, HubContext h
         AdvanceStep(now);
     }
 
-    private void OnAnswer(KeyAnnouncement announcement)
+    private void OnAnswer(AnnouncementSent sent)
     {
+        var announcement = sent.Announcement;
+        job.Revisions.Remember(sent);
         if (hub.HospitalsUseMasks
             && (announcement.Job != job.Signed.Hash || !announcement.HasValidSignature(hub.Identity.Roster)))
             _pending.Drop(
                 announcement.Hospital, SumFaults.SecaggBadSignature, "It has not signed its key for this job.");
+        else if (!job.IsConcluding && job.Revisions.Check(sent) is { } mismatch)
+            _pending.Drop(mismatch);
         else
             _announcements[announcement.Hospital] = announcement;
     }

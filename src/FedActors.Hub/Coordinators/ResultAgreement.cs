@@ -22,10 +22,8 @@ namespace FedActors.Hub.Coordinators;
 /// <param name="id">The attempt after the last round.</param>
 /// <param name="signers">The hospitals that are in at least one sum, sorted.</param>
 /// <param name="signatureThreshold">As <see cref="Thresholds.SignatureThreshold"/>, for the last round.</param>
-/// <param name="phaseDeadline">As <see cref="JobTerms.PhaseDeadline"/>.</param>
 internal sealed class ResultAgreement(
-    RoundId id, GenerationName generation, ImmutableArray<HospitalId> signers, int signatureThreshold,
-    TimeSpan phaseDeadline,
+    RoundId id, GenerationName generation, ImmutableArray<HospitalId> signers, int signatureThreshold, RunningJob job,
     HubContext hub, ReactionBuilder effects)
 {
     // A hospital may have to catch up before it signs. That takes longer than a phase of a round.
@@ -33,8 +31,8 @@ internal sealed class ResultAgreement(
 
     private static readonly TimeSpan OfficerPollInterval = TimeSpan.FromSeconds(5);
 
-    private readonly TimeSpan _stepTimeout = phaseDeadline > MinWait ? phaseDeadline : MinWait;
-    private readonly Queue<HospitalId> _proposers = new(signers.Where(generation.Members.Contains));
+    private readonly TimeSpan _stepTimeout = job.Terms.PhaseDeadline > MinWait ? job.Terms.PhaseDeadline : MinWait;
+    private readonly ImmutableArray<HospitalId> _asked = job.Revisions.ChooseSigners(signers, signatureThreshold);
     private readonly SortedDictionary<HospitalId, SealedVerdict> _verdicts = [];
     private readonly SortedDictionary<HospitalId, ImmutableArray<WrappedKey>> _wrappedKeys = [];
     private readonly SortedDictionary<HospitalId, Dropout> _dropouts = [];
@@ -44,6 +42,7 @@ internal sealed class ResultAgreement(
 
     // The hospitals whose officer has decided since the hub last asked them.
     private readonly HashSet<HospitalId> _decided = [];
+    private Queue<HospitalId> _proposers = [];
     private PendingHospitals _pending = null!;
     private Step _step;
     private SealedResult? _result;
@@ -71,6 +70,7 @@ internal sealed class ResultAgreement(
     public void Begin(DateTimeOffset now)
     {
         OpenedAt = now;
+        _proposers = new(_asked.Where(generation.Members.Contains));
         AskNextProposer(now);
     }
 
@@ -208,7 +208,7 @@ internal sealed class ResultAgreement(
     private void OfferResult(SealedResult result, DateTimeOffset now)
     {
         var offered = new ResultOffered(id, generation.Id, result);
-        Ask(Step.Signing, hub.HospitalsUseMasks ? signers : [signers[0]], _ => offered, now);
+        Ask(Step.Signing, hub.HospitalsUseMasks ? _asked : [signers[0]], _ => offered, now);
     }
 
     private void CountVerdicts(DateTimeOffset now)

@@ -11,7 +11,8 @@ namespace FedActors.Hub.Coordinators;
 /// A coordinator's transient state for its job, which lasts from one start until the job waits or ends. It chooses the
 /// hospitals for each attempt, and whether to use dropout recovery.
 /// </summary>
-internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, DateTimeOffset now)
+/// <param name="revision">As <see cref="FederationState.Revision"/>.</param>
+internal sealed class RunningJob(JobProtocol.StartJob start, int? revision, HubContext hub, DateTimeOffset now)
 {
     // A hospital that is outside the key generation is asked this often whether it wants to join.
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
@@ -33,6 +34,8 @@ internal sealed class RunningJob(JobProtocol.StartJob start, HubContext hub, Dat
 
     /// <summary>Heads of privacy ledgers that the hub knows from other jobs and from the hospitals.</summary>
     public LedgerWitness Witness { get; set; } = LedgerWitness.Empty.Remember(start.Ledgers);
+
+    public JobRevisions Revisions { get; } = new(revision);
 
     /// <summary>Why each hospital is outside the key generation.</summary>
     public Dictionary<HospitalId, Dropout> ExcludedHospitals { get; } = [];

@@ -17,6 +17,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
     [
         Message<FederationEvent.JobOpened>("job-accepted/1", "At", "Job", "Signed", "Roster"),
         Message<FederationEvent.RosterChanged>("roster-changed/1", "At", "Roster"),
+        Message<FederationEvent.RevisionRaised>("revision-raised/1", "At", "Revision"),
         Message<FederationEvent.GenerationBegun>("generation-begun/1", "At", "Generation"),
         Message<FederationEvent.OfferMade>("offer-made/1", "At", "Offer"),
         Message<FederationEvent.RoundCommitted>("round-committed/1",

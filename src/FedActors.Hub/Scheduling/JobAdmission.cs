@@ -87,6 +87,9 @@ internal static class JobAdmission
         if (earlier is null)
             return new Fault(JobFaults.NoModelToStartFrom, $"This hub has no job '{name}' to start from.",
                 "job.start-from", "'fedactors job list' shows the jobs. Both jobs must belong to the same study.");
+        if (earlier.Fault?.Number == StudyFaults.JobInterrupted)
+            return new Fault(JobFaults.NoModelToStartFrom, $"An update ended job '{name}' before it was complete.",
+                "job.start-from", "Train the model again under a new name, and start from that job.");
         if (earlier.Stage is JobStage.Aborted or JobStage.Failed && earlier.Signed.Outline.HasNoise)
             return new Fault(JobFaults.NoModelToStartFrom, $"Job '{name}' ended before completing.",
                 "job.start-from", $"Submit '{name}' again, so that it runs to completion, then submit this job.");

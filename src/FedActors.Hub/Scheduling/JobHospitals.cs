@@ -5,6 +5,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Scheduling;
 
@@ -33,6 +34,17 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     public ImmutableArray<HospitalId> Members =>
         Study.Plan.Hospitals.RemoveAll(hospital => !HospitalSet.Contains(View.Members, hospital));
 
+    /// <summary>The answers that decide about revisions. A suspended or revoked hospital holds no job back.</summary>
+    public JobApprovals ActiveApprovals
+    {
+        get
+        {
+            var approvals = Approvals;
+            var inactive = approvals.Hospitals.Except(Members).Union(View.Suspended);
+            return approvals with { Answers = approvals.Answers.RemoveRange(inactive) };
+        }
+    }
+
     private ScheduledJob Job => scheduler.State.Find(name)!;
 
     private IHospitalView View => scheduler.Hub.Hospitals;
@@ -55,11 +67,24 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     }
 
     /// <summary>Why no round can open now; null if one can.</summary>
-    public Invitation.Blocked? FindObstacle()
+    public Invitation.Blocked? FindObstacle() => FindAwaitedUpdates() ?? FindAbsence();
+
+    /// <summary>Why too few hospitals are available now, whatever their revisions; null if there are enough.</summary>
+    public Invitation.Blocked? FindAbsence()
     {
         var approvals = Approvals;
         return InviteWithout(
             hospital => View.ExplainAbsence(hospital) ?? approvals.ExplainAbsence(hospital)) as Invitation.Blocked;
+    }
+
+    /// <summary>FA-8136 if an update has ended the job's rounds for good; otherwise null.</summary>
+    public Fault? FindInterruption()
+    {
+        if (!Job.Signed.Outline.HasNoise || ActiveApprovals.Interrupted is not [_, ..] updated)
+            return null;
+        return new Fault(StudyFaults.JobInterrupted,
+            $"The job cannot continue, because {string.Join(", ", updated)} updated to a newer revision of its "
+                + "analysis. Its epsilon stays spent.", "", "To run it again, give it a new name.");
     }
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null
@@ -86,7 +111,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (number == JobFaults.CannotRunNetwork)
             fix = "Nothing was charged. Once the cause is fixed, submit the job again.";
         if (number == StudyFaults.OtherRevision)
-            fix = "See docs/deploy/backup.md, 'Update a node'.";
+            fix = "See docs/deploy/update.md.";
         if (approvals.Refusing.Any(id => approvals.Answers[id].Number == JobFaults.UnknownAnalysis))
             fix = $"Submit the job again when these hospitals have its analysis ({JobFaults.UnknownAnalysis.Code()}).";
         return new Fault(number ?? StudyFaults.ApprovalRefused,
@@ -100,6 +125,17 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         var unapproved = approvals.Refusing.Union(approvals.Pending).Order()
             .Select(hospital => $"{hospital} ({approvals.ExplainAbsence(hospital)})");
         return unapproved.Any() ? $"It will start without {string.Join(", ", unapproved)}." : null;
+    }
+
+    // Even a job that tolerates dropouts waits, because it would lack these hospitals' patients from start to end.
+    private Invitation.Blocked? FindAwaitedUpdates()
+    {
+        if (ActiveApprovals.Outdated is not [_, ..] outdated)
+            return null;
+        var names = outdated.Select(hospital => $"{hospital} (version {View.Describe(hospital).Version})");
+        var number = StudyFaults.OtherRevision;
+        return new Invitation.Blocked(number, $"{number.Code()}: The job starts when these hospitals have updated "
+            + $"FedActors: {UntrustedText.Sanitize(string.Join(", ", names))}. Waiting costs no privacy budget.");
     }
 
     private Fault? CheckAuthor()

@@ -51,6 +51,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private int? _publicRounds;
     private bool _hasAttempted;                                                 // since the job last began
     private bool _wasSentBack;                                                  // by its coordinator
+    private Fault? _interruption;                                               // by an update
 
     public string Name => name;
 
@@ -73,6 +74,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
 
     private ScheduledJob? WarmStartSource => Terms.EarlierJob is { } earlier ? scheduler.State.Find(earlier) : null;
+
+    private bool WantsNewestModel => Job.WantsNewestModel || _interruption is not null;
 
     private ReactionBuilder Effects => scheduler.Effects;
 
@@ -124,11 +127,36 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             End(JobStage.Aborted, Job.Reason);
             return false;
         }
+        // Even a paused job ends now, while the hospitals that have not updated yet can still derive its model.
+        _interruption ??= Job.WantsNewestModel ? null : Hospitals.FindInterruption();
+        if (_interruption is not null)
+            return CheckReadyToReleaseModel(_interruption) && !isHubFull;
         if (Job.IsPaused)
         {
             AnswerSubmitter(notice: null);
             return false;
         }
+        return CheckHospitals(isHubFull);
+    }
+
+    private bool CheckReadyToReleaseModel(Fault interruption)
+    {
+        AnswerSubmitter(notice: null);
+        if (_progress is null)
+            Effects.Send(Coordinator, new JobProtocol.RecordsRequested());
+        else if (_progress.Committed == 0 || Job.Signed.Outline is { IsExact: true } or { Rounds: 0 })
+            Fail(interruption);
+        else if (Hospitals.FindRefusal() is not null)
+            Fail(interruption);
+        else if (Hospitals.FindAbsence() is { } absence)
+            Wait(absence.Reason);
+        else
+            return Now >= _retryAt;
+        return false;
+    }
+
+    private bool CheckHospitals(bool isHubFull)
+    {
         var isAnswered = Hospitals.HaveAnswered();
         if (!isAnswered && Now - _askedAt < SubmitterNoticeTimeout)
             return false;
@@ -146,8 +174,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
         if (!isAnswered && Now - _askedAt < ApprovalAnswerTimeout)
             return false;
-        // An officer may take weeks. Only an absent hospital counts towards the job's timeout.
-        if (obstacle is not null && Hospitals.Approvals.Pending.IsEmpty)
+        // An officer or an update may take weeks. Only an absent hospital counts towards the job's timeout.
+        if (obstacle is not null && obstacle.Number != StudyFaults.OtherRevision && Hospitals.Approvals.Pending.IsEmpty)
             _blockedSince ??= Now;
         else
             _blockedSince = null;
@@ -171,7 +199,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         BegunAt = Now;
         Effects.Info("Started job {Job}. Hospitals connected: {Attached}",
             name, Hospitals.ListAttached().Count());
-        if (HasNoise && !Job.WantsNewestModel)
+        if (HasNoise && !WantsNewestModel)
         {
             scheduler.AskForLedgers();
             _awaited.UnionWith(Hospitals.ListAttached());
@@ -353,6 +381,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
             _phase = Phase.Idle;
         else if (Job.WantsNewestModel && fault.Number != FileFaults.JournalFailed)
             EndWithPreviousOutcome(signers: []);
+        else if (_interruption is not null && fault.Number != FileFaults.JournalFailed)
+            Fail(_interruption with { What = $"{_interruption.What} Its last model was not released. {fault.What}" });
         else if (fault.Number == FileFaults.JournalFailed)
             TryAgain($"{fault.Code}: {fault.What} The job will continue automatically when the database accepts writes "
                 + "again.");
@@ -365,6 +395,11 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         var signers = result.List(agrees: true);
         if (Job.WantsNewestModel)
             EndWithPreviousOutcome(signers);
+        else if (_interruption is not null && !result.Result.HasFailed)
+        {
+            var fault = _interruption with { What = $"{_interruption.What} The result contains its last model." };
+            End(JobStage.Done, $"{fault}", fault, signers);
+        }
         else if (result.Result.HasFailed)
         {
             var fault = new Fault(
@@ -449,7 +484,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         Effects.CancelTimer(new AnswersDue(name));
         if (_phase != Phase.Asking)
             return;
-        if (Job.WantsNewestModel)
+        if (WantsNewestModel)
             Start();
         else if (Hospitals.FindObstacle() is { } obstacle)
             Wait(obstacle.Reason);
@@ -505,7 +540,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             NominalPatients = Job.NominalPatients,
             Holders = WarmStartSource?.Signers ?? [],
-            WantsNewestModel = Job.WantsNewestModel,
+            WantsNewestModel = WantsNewestModel,
+            Revision = WantsNewestModel ? null : Hospitals.ActiveApprovals.Revision,
             Ledgers = HasNoise ? scheduler.State.Witness.Of(Hospitals.Members) : [],
             SubmittedAt = Job.SubmittedAt,
         });

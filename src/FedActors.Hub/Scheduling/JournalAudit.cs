@@ -42,8 +42,8 @@ internal sealed class JournalAudit : ReceivePersistentActor
     private void Apply(FederationEvent @event)
     {
         _state = _state.Apply(@event);
-        // The hospitals have rejected the last sum.
-        if (@event is FederationEvent.AttemptFailed && _links.Count > _state.Rounds.Count + 1)
+        // The hospitals have rejected the last sum, or the job starts again.
+        while (_links.Count > _state.Rounds.Count + 1)
             _links.RemoveAt(_links.Count - 1);
         if (@event is FederationEvent.JobOpened or FederationEvent.RoundCommitted)
             _links.Add(_state.Link);

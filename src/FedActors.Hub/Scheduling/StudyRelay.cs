@@ -6,7 +6,6 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.Studies;
-using FedActors.Protocol.Text;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hub.Scheduling;
@@ -29,7 +28,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     // A question or its answer can get lost.
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<HospitalId, Partner> _partners = [];
+    private readonly Dictionary<HospitalId, HospitalAnswers> _partners = [];
     private readonly List<PendingQuery> _waiting = [];
 
     // The hospitals that may not know that a job has ended, with the number of the last question before that end.
@@ -76,12 +75,12 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var answers = ImmutableDictionary.CreateBuilder<HospitalId, RequestVerdict>();
         foreach (var hospital in study.Plan.Hospitals)
         {
-            var known = FindPartner(hospital).Answers;
-            if (known.TryGetValue(job.Signed.Hash, out var answer))
-                answers[hospital] = answer;
-            else if (known.GetValueOrDefault(study.Hash) is { Verdict: not Verdict.Approved } aboutStudy
-                && FindPartner(hospital).Unknown.Contains(study.Hash))
-                answers[hospital] = aboutStudy;
+            var partner = FindPartner(hospital);
+            if (partner.Answers.TryGetValue(job.Signed.Hash, out var answer))
+                answers[hospital] = partner.AllowForUpdate(answer);
+            else if (partner.Answers.GetValueOrDefault(study.Hash) is { Verdict: not Verdict.Approved } aboutStudy
+                && partner.Unknown.Contains(study.Hash))
+                answers[hospital] = partner.AllowForUpdate(aboutStudy);
         }
         return new JobApprovals(study.Plan.Hospitals, answers.ToImmutable());
     }
@@ -114,7 +113,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             if (answer.Verdict == Verdict.Unknown)
                 hasRelayed |= Relay(hospital, answer.Request, requests[answer.Request]);
             else if (answered.Number == 0 || answered.Number >= partner.FirstCurrent.GetValueOrDefault(answer.Request))
-                partner.Remember(answer, isKept: answered.Number > 0);
+                partner.Remember(answer, isKept: answered.Number > 0, Hospitals.Describe(hospital).Version);
             if (requests[answer.Request] is not StudyRelayed { Study: var study })
                 continue;
             ApproveReaders(study);
@@ -203,7 +202,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         return requests;
     }
 
-    private Partner Ask(HospitalId hospital)
+    private HospitalAnswers Ask(HospitalId hospital)
     {
         var partner = FindPartner(hospital);
         partner.Asked = ++_questions;
@@ -220,7 +219,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
             partner.Answers.Remove(request);
         if (relayed is StudyRelayed { Study: var study } && LacksEarlier(hospital, study))
             return false;
-        if (partner.Answers.GetValueOrDefault(request)?.IsFinal == true || !partner.Relayed.Add(request))
+        if (partner.HasRefused(request, Hospitals.Describe(hospital).Version) || !partner.Relayed.Add(request))
             return false;
         Effects.Tell(hospital, relayed);
         KeepPolling();
@@ -289,52 +288,11 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private bool IsAttached(HospitalId hospital) =>
         Hospitals.Members.Contains(hospital) && Hospitals.ExplainAbsence(hospital) is null;
 
-    private Partner FindPartner(HospitalId hospital) =>
-        _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new Partner());
+    private HospitalAnswers FindPartner(HospitalId hospital) =>
+        _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new HospitalAnswers());
 
     /// <summary>A person who waits for new answers.</summary>
     /// <param name="Awaited">The number of the question that each hospital still has to answer.</param>
     private sealed record PendingQuery(
         Peer ReplyTo, DateTimeOffset Until, Dictionary<HospitalId, long> Awaited, bool WantsDatasets);
-
-    /// <summary>What one hospital was asked, and what it has said.</summary>
-    private sealed class Partner
-    {
-        public Dictionary<Digest, RequestVerdict> Answers { get; } = [];
-
-        /// <summary>The requests that the hospital has not kept.</summary>
-        public HashSet<Digest> Unknown { get; } = [];
-
-        public HashSet<Digest> Relayed { get; } = [];
-
-        /// <summary>The number of the first question whose answer about a request is not out of date.</summary>
-        public Dictionary<Digest, long> FirstCurrent { get; } = [];
-
-        /// <summary>The number of the last question.</summary>
-        public long Asked { get; set; }
-
-        /// <summary>Null if the last question is answered.</summary>
-        public DateTimeOffset? AwaitedSince { get; set; }
-
-        public ImmutableArray<OfferedDataset>? Datasets { get; set; }
-
-        /// <summary>Whether the hospital has kept the request, or has refused it for good.</summary>
-        public bool Has(Digest request) =>
-            Answers.TryGetValue(request, out var answer) && (answer.IsFinal || !Unknown.Contains(request));
-
-        public void Forget(Digest request)
-        {
-            Answers.Remove(request);
-            Unknown.Remove(request);
-            Relayed.Remove(request);
-            FirstCurrent.Remove(request);
-        }
-
-        public void Remember(RequestVerdict answer, bool isKept)
-        {
-            Answers[answer.Request] = answer with { Reason = UntrustedText.Sanitize(answer.Reason) };
-            if (isKept)
-                Unknown.Remove(answer.Request);
-        }
-    }
 }

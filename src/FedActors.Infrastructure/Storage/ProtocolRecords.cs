@@ -20,8 +20,8 @@ public static class ProtocolRecords
     public static ImmutableArray<SchemaLine> Lines { get; } =
     [
         Message<KeyProtocol.AnnouncementRequested>(
-            "hello-wanted/1", "Id", "Ticket", "Job", "NominalPatients", "Ledgers", "Submission"),
-        Message<KeyProtocol.AnnouncementSent>("hello-sent/1", "Id", "Ticket", "Announcement"),
+            "hello-wanted/1", "Id", "Ticket", "Job", "NominalPatients", "Ledgers", "Submission", "Revision"),
+        Message<KeyProtocol.AnnouncementSent>("hello-sent/1", "Id", "Ticket", "Announcement", "Revision"),
         Message<KeyProtocol.Members>("members/1", "Id", "Announcements"),
         Message<KeyProtocol.Keys>("keys/1", "Id", "Hospital", "Generation", "KeyId", "Envelopes"),
         Message<KeyProtocol.AllKeys>("all-keys/1", "Id", "Generation", "Envelopes"),
@@ -75,7 +75,7 @@ public static class ProtocolRecords
         Message<StudyProtocol.DatasetsRequested>("datasets-wanted/1"),
         Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
         Part<StudyProtocol.RequestVerdict>(
-            "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature"),
+            "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature", "Revision"),
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun", "Today"),
         Part<OfferedDataset>("Name", "Columns", "Signature"),
 

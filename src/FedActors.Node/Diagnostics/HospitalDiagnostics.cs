@@ -25,6 +25,8 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
             "studies", new StudyLogFile(options.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
         foreach (var study in studyLog?.Studies ?? [])
             CheckStudy(study);
+        if (studyLog is not null)
+            new UpdateDiagnostics(report, options, clock).Check(studyLog);
         if (studyLog?.FindRollbackFault(clock.GetUtcNow()) is { } oldCopy)
             report.Fail("old copy", [oldCopy]);
         if (studyLog?.Incidents.Open is [_, ..] incidents)

@@ -61,14 +61,22 @@ public static class StudyFaults
     /// <c>node.hospital.maximum-access</c>.</remedy>
     public static readonly FaultNumber AccessAbovePolicy = new(8132, ExitCode.Refused);
 
-    /// <summary>A hospital has a different revision of the analysis from the one that the researcher's program recorded
-    /// in the job, so its contributions would be incompatible with the others'. It declines this job but still serves
-    /// jobs for other analyses. If a hospital is updated while a job is running, it drops out of that job.</summary>
-    /// <remedy>Whoever has the older revision must update FedActors or the custom analysis class. Then resubmit the
-    /// job. If the researcher's program was the one updated, a planned job still has its old revision, so run
-    /// <c>fedactors study amend</c> first. In that case, unplanned jobs and jobs that have already started need a new
-    /// name.</remedy>
+    /// <summary>A hospital's version of FedActors cannot run the job, because it has an older revision of the analysis
+    /// than the researcher or another hospital, or lacks one of the job's settings. The job waits, no privacy budget is
+    /// spent, and other jobs continue. A custom analysis must have exactly the revision that the researcher signed, so
+    /// its job fails instead.</summary>
+    /// <remedy>Ask the hospital's operator to [update the node](../deploy/update.md), after which the job starts by
+    /// itself. For a custom analysis, whoever has the older revision must update the class. Then resubmit the job. If
+    /// the researcher's class was the older one, run <c>fedactors study amend</c> first, and give unplanned jobs and
+    /// jobs that have already started a new name.</remedy>
     public static readonly FaultNumber OtherRevision = new(8133, ExitCode.Refused);
+
+    /// <summary>An update has raised the revision of an analysis while a job that uses it was running. A job without
+    /// differential privacy starts again by itself. A job with differential privacy cannot, because it has spent its
+    /// budget: a training ends with its last model, and any other analysis ends without a result.</summary>
+    /// <remedy>Let such jobs finish before you [update a hospital](../deploy/update.md). Afterwards, you can get a
+    /// training's last model with <c>fedactors job export</c>. To repeat a job, give it a new name.</remedy>
+    public static readonly FaultNumber JobInterrupted = new(8136, ExitCode.Failed);
 
     /// <summary>The <c>fedactors</c> command cannot describe a job that uses a [custom
     /// analysis](../govern/approval.md#custom-analyses) installed on this hospital's node, because the analysis is not

@@ -33,12 +33,18 @@ public static class KeyProtocol
     {
         /// <summary>The author's signature of the job's newest submission. Default for the first one.</summary>
         public Signature Submission { get; init; }
+
+        /// <summary>The revision of the analysis that the job's rounds have; null for the signed one.</summary>
+        public int? Revision { get; init; }
     }
 
     /// <summary>Hospital → coordinator.</summary>
     public sealed record AnnouncementSent(RoundId Id, long Ticket, KeyAnnouncement Announcement) : IRoundAnswer
     {
         public HospitalId Hospital => Announcement.Hospital;
+
+        /// <inheritdoc cref="JobAuthorization.Revision"/>
+        public int? Revision { get; init; }
     }
 
     /// <summary>Coordinator → hospital.</summary>

@@ -90,6 +90,9 @@ public static class StudyProtocol
         /// <summary>True for the newest version of a study that the hospital has never approved.</summary>
         public bool IsUnused { get; init; }
 
+        /// <summary>For a job: as <see cref="JobAuthorization.Revision"/>.</summary>
+        public int? Revision { get; init; }
+
         /// <summary>For a study: the hospital's signature of all other values. Otherwise default.</summary>
         public Signature Signature { get; init; }
 

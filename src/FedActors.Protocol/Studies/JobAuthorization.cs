@@ -19,6 +19,9 @@ public sealed record JobAuthorization(SignedStudy Study, SignedJob SignedJob, Di
     /// <summary>The people who may read the result now. An amendment can have changed them.</summary>
     public ImmutableArray<string> Readers { get; init; } = Study.Plan.People;
 
+    /// <summary>The hospital's revision of the analysis, if it is newer than the signed one; otherwise null.</summary>
+    public int? Revision { get; init; }
+
     /// <summary>
     /// Whether both authorizations of a job cover the same data and the same readers. If not, a party that began
     /// under one of them must not continue under the other.

@@ -44,6 +44,12 @@ public sealed record JobOutline(string Method, string Privacy)
         && Rounds >= 0 && ModelBytes >= 0 && ModelBytes <= Array.MaxLength
         && SharedNoise is null or { Survivors: >= 0, SurvivorShare: >= 0 and <= 1, Colluders: >= 0 };
 
+    /// <summary>Whether both outlines promise the same privacy and need the same hospitals. The rest only describes the
+    /// job, and can change with the revision of its analysis.</summary>
+    public bool HasSameRules(JobOutline other) => Privacy == other.Privacy && Guarantee == other.Guarantee
+        && SharedNoise == other.SharedNoise && NeedsNominalPatients == other.NeedsNominalPatients
+        && IsExact == other.IsExact;
+
     public CanonicalWriter WriteTo(CanonicalWriter writer)
     {
         writer.Text(Method).Text(Privacy).Text(Guarantee).Flag(SharedNoise is not null);

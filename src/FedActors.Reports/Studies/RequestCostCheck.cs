@@ -47,7 +47,7 @@ public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limi
         var plan = study.Plan;
         ParsingBudget.ReserveList(plan.People.Length + plan.Hospitals.Length + plan.Explore.Analyses.Length);
         var reader = new StudyReader(analyses.Create);
-        var jobs = single is null ? reader.ReadPlanned(study).Known : [reader.ReadJob(study, single, "job")];
+        var jobs = single is null ? reader.CheckPlanned(study).Known : [reader.ReadJob(study, single, "job")];
         columns ??= jobs.SelectMany(job => job.Context.Dictionary).DistinctBy(column => column.Name);
         var dictionary = new DataDictionary(columns);
         var words = CreateDescription(plan, jobs, dictionary);

@@ -85,20 +85,23 @@ public sealed class VerifiedStudyTests
         Assert.That(study.Jobs.Select(job => job.Terms.Name), Is.EqualTo(["job"]));
     }
 
-    [TestCase(true, 1)]
-    [TestCase(false, 2)]
-    public void An_amendment_gives_a_new_revision_only_to_a_job_that_has_not_begun(bool hasBegun, int expected)
+    [TestCase("custom", true, 1)]
+    [TestCase("custom", false, 2)]
+    [TestCase("describe", true, 1)]
+    [TestCase("describe", false, 1)]
+    public void An_amendment_gives_a_new_revision_only_to_a_changed_job_or_a_custom_one_that_has_not_begun(
+        string analysis, bool hasBegun, int expected)
     {
-        var old = CompiledJob.Create(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 1 }));
-        var updated = CompiledJob.Create(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2 }));
-        var other =
-            CompiledJob.Create(Planned.Terms, SettingsJson.Write(new JobSettings { Revision = 2, Patients = 9 }));
+        var settings = new JobSettings { Analysis = analysis, Revision = 2 };
+        var old = Compile(settings with { Revision = 1 });
         var second = Sign(_first.Plan with { Version = 2, Reason = "More.", Jobs = [old] }, "ada");
         var study = Check(second, [Answer(second, Hospitals[0], hasBegun)], hasBegun ? [Submit(Planned, "ada")] : []);
 
-        var jobs = PlannedRuns.KeepRevisions([updated, other], study);
+        var jobs = KnownJobs.Recognise([Compile(settings), Compile(settings with { Patients = 9 })], study);
 
         Assert.That(jobs.Select(job => JobContext.Read(job).Settings.Revision), Is.EqualTo([expected, 2]));
+
+        static CompiledJob Compile(JobSettings job) => CompiledJob.Create(Planned.Terms, SettingsJson.Write(job));
     }
 
     [Test]

@@ -18,6 +18,7 @@ using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Studies;
+using FedActors.Tables.Groups;
 using Microsoft.Extensions.Time.Testing;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
@@ -54,9 +55,9 @@ public sealed class ApprovalTests : IDisposable
     private readonly Dictionary<string, SigningKey> _keys = ((string[])["hub", "rita", "sam", "olga", "berlin"])
         .ToDictionary(name => name, _ => SigningKey.Create(SecureRandomSource.Instance, isSimulated: true));
 
-    private readonly StudyReader _reader = new(AnalysisCatalog.BuiltIn.Create);
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly MemoryBook _studyLog = new();
+    private StudyReader _reader = new(AnalysisCatalog.BuiltIn.Create);
     private SignedStudy _study;
     private ImmutableArray<Person> _people;
     private AccessLevel _maximum = AccessLevel.Trusted;
@@ -847,6 +848,47 @@ public sealed class ApprovalTests : IDisposable
     }
 
     [Test]
+    public void A_newer_revision_may_describe_a_planned_job_differently()
+    {
+        Approve();
+        var job = Submit("planned", Describe);
+
+        Update(_ => new AnalysisLimits(0) { Method = "a better table" });
+
+        Assert.That(Ask(job).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void A_planned_job_that_an_update_moves_to_a_higher_access_level_waits_for_the_officer()
+    {
+        Approve();
+        _studyLog.Add(_studyLog.Read().FindStudy("trial")!.Approval! with { Access = AccessLevel.Planned });
+        var job = Submit("planned", Describe);
+
+        Update(_ => new AnalysisLimits(0) { CanHoldRows = true });
+        var undecided = Ask(job);
+        ApproveJob("planned");
+
+        Assert.That(undecided.Number, Is.EqualTo(JobFaults.ApprovalPending));
+        Assert.That(Ask(job).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void A_planned_job_that_needs_another_column_after_an_update_stops_no_other_job_of_its_study()
+    {
+        Draft(plan => plan with { Jobs = [Write("wider", Cheap), Write("same", Cheap)] });
+        Approve();
+        var wider = Submit("wider", Cheap);
+        var same = Submit("same", Cheap);
+        Run(wider);
+
+        Update(job => new AnalysisLimits(0) { Columns = job.ShortName == "wider" ? ["z"] : [] });
+
+        Assert.That(Ask(wider).Number, Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(Ask(same).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
     public void A_withdrawal_survives_a_restore()
     {
         Approve();
@@ -888,6 +930,11 @@ public sealed class ApprovalTests : IDisposable
 
     private static CompiledJob Compile(string text) =>
         JobFile.FromText(text, "job.conf", []).Compile().WithStudy("trial");
+
+    // The hospital gets a release in which each analysis has a newer revision, with one more stage of these limits.
+    private void Update(Func<JobContext, AnalysisLimits> limits) => _reader = new(job => new AnalysisSequence(
+        new PublicationStage(limits(job) with { Revision = 99 }, (_, result) => result),
+        AnalysisCatalog.BuiltIn.Create(job)));
 
     // Returns why the hospital has not kept the request.
     private FaultNumber? Relay(StudyProtocol.IStudyQuestion relayed) =>
