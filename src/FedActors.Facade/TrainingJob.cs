@@ -35,7 +35,8 @@ public sealed record TrainingJob(string Target) : FederatedJob
     public double? Epsilon { get; init; }
 
     /// <summary>The number of hospitals that every round needs, at least 3. The default is 80% of the hospitals with
-    /// differential privacy, all of them for an exact regression, and 3 otherwise.</summary>
+    /// differential privacy, all of them for an exact regression, and 3 otherwise. By default, the job also waits for
+    /// all hospitals before it starts.</summary>
     public int? MinimumHospitals { get; init; }
 
     /// <summary>Further keys of the job in HOCON, such as <c>where = "age >= 65", training.l2 = 10</c>. They cannot

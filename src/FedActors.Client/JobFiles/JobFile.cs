@@ -86,9 +86,6 @@ public sealed class JobFile
     /// made irrelevant gets a note.</summary>
     public IEnumerable<string> ListNotes()
     {
-        var hasMode = _text.Peek("privacy.mode") is not ("" or SettingAttribute.Auto);
-        if (_job is { HasNoise: false } && _text.Given.HasPath("job.privacy") && !hasMode)
-            yield return "The job has no differential privacy, because its privacy section has no epsilon.";
         if (_reader.ReplacedKeys.Count == 0)
             yield break;
         var settings = HoconWriter.Flatten(HoconReader.Of(_text.Given, "job", Path, []).ToTree());

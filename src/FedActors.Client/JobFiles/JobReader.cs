@@ -47,6 +47,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         var job = HoconReader.Of(text.Given, "job", text.Path, faults);
         foreach (var unused in ListUnusedSettings(context))
             CheckUnusedSetting(job, unused);
+        if (faults.Count == earlierFaults && !context.HasNoise)
+            CheckExactIsMeant(job);
         if (faults.Count > earlierFaults)
             return null;
         context = WithUsedVariables(Analysis!.AddDefaults(context, IsGiven));
@@ -94,6 +96,15 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         foreach (var file in AnalysisReader.Files)
             terms = terms.Attach(file);
         return new JobContext(terms, settings.WithOwn(analysisSettings));
+    }
+
+    // Whoever writes a privacy section expects privacy.
+    private void CheckExactIsMeant(HoconReader job)
+    {
+        if (IsGiven("privacy") && !IsGiven("privacy.mode"))
+            job.Report(InputFaults.MissingKey,
+                "The privacy section sets no budget, so the job would run without differential privacy.",
+                "privacy.epsilon", "Set privacy.epsilon. For exact results, remove the section.");
     }
 
     private IEnumerable<UnusedSetting> ListUnusedSettings(JobContext context) =>

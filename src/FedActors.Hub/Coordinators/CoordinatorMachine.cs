@@ -334,7 +334,7 @@ internal sealed class CoordinatorMachine : StateMachine
     private void MakeOffer(RunningJob job, ImmutableArray<HospitalId> participants)
     {
         var offer = job.CreateOffer(_state, participants, _refusals);
-        var quorum = job.Signed.ChooseQuorum(participants);
+        var quorum = job.ChooseQuorum(_state, participants);
         if (!QuorumCheck.IsMet(offer.Invited, quorum, participants.Length))
         {
             var absent = ListAbsent(job, offer);
@@ -365,6 +365,7 @@ internal sealed class CoordinatorMachine : StateMachine
         Effects.Send(_supervisor, new SupervisionProtocol.BeginRound(offered, job.Signed, ListAbsent(job, offer))
         {
             Previous = previous?.Record.Included ?? [],
+            AwaitsAll = job.AwaitsAll(_state),
             Refusals = [.. _refusals.Values.OrderBy(refusal => refusal.Hospital)],
         });
     }
@@ -524,9 +525,9 @@ internal sealed class CoordinatorMachine : StateMachine
         SaveReports();
         Record(new FederationEvent.AttemptFailed(Now, failed.Id, failed.Number, failed.Reason, failed.Dropped));
         RememberRefusals(failed.Dropped);
-        var fatal =
-            JobFailurePolicy.FindFatalFault(
-                job.Signed, participants, failed, [.. _state.ListFailuresSince(job.SubmittedAt)]);
+        var fatal = JobFailurePolicy.FindFatalFault(
+            job.ChooseQuorum(_state, participants), participants, failed,
+            [.. _state.ListFailuresSince(job.SubmittedAt)]);
         if (job.Start.WantsNewestModel)
             fatal ??= new Fault(failed.Number, failed.Reason, "", "Export the job again.");
 
@@ -608,7 +609,11 @@ internal sealed class CoordinatorMachine : StateMachine
     // The scheduler starts the job again when it can continue.
     private void Wait(RunningJob job, string reason)
     {
-        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason) { Required = job.ListFixedHospitals(_state) });
+        Effects.Send(_submitter, new JobProtocol.JobWaits(_name, reason)
+        {
+            Required = job.ListFixedHospitals(_state),
+            HasNoRounds = _state.Rounds.IsEmpty,
+        });
         _job = null;
         _archive.Clear();
     }

@@ -15,6 +15,9 @@ internal sealed record EligibleHospitals(
     ImmutableArray<HospitalId> Members, JobApprovals Approvals, ImmutableHashSet<HospitalId> Suspended,
     Func<HospitalId, string?> Absence)
 {
+    /// <summary>Whether the round is the first of a job that <see cref="ParticipationRules.StartsWithAll"/>.</summary>
+    public bool AwaitsAll { get; init; }
+
     /// <summary>The participants of a round.</summary>
     /// <param name="draw">As <see cref="RoundOffer.Draw"/>.</param>
     /// <param name="first">The hospitals of an exact job's first sum; empty before that sum.</param>
@@ -22,6 +25,8 @@ internal sealed record EligibleHospitals(
     {
         if (job.NeedsAll)
             return Invitation.InviteStudy(Approvals.Hospitals, Absence);
+        if (AwaitsAll && Invitation.AwaitAll(Members, Absence) is { } blocked)
+            return blocked;
         var quorum = draw == 0 ? job.Quorum.InvitingAll() : job.Quorum;
         if (job.Outline.IsExact)
             return first.IsEmpty ? InviteWilling(quorum) : Invitation.InviteAll(quorum, first, Absence);

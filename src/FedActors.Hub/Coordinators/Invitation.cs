@@ -46,6 +46,14 @@ internal abstract record Invitation
         return Invite(quorum.NeedingAll(members), HospitalSampler.None, members, absence);
     }
 
+    /// <summary>Why a job that starts only with all its hospitals must wait; null if they are all present.</summary>
+    /// <inheritdoc cref="Invite" path="/param"/>
+    public static Blocked? AwaitAll(ImmutableArray<HospitalId> members, Func<HospitalId, string?> absence) =>
+        NameAbsent(members, absence) is { Length: > 0 } absent
+            ? new Blocked(HubFaults.HospitalRequired,
+                $"The job starts when all its hospitals are ready. Absent: {absent}.")
+            : null;
+
     /// <summary>Decides about a round of a job that needs all hospitals of its study.</summary>
     /// <param name="study">The study's hospitals, sorted.</param>
     /// <inheritdoc cref="Invite" path="/param"/>

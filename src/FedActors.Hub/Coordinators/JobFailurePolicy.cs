@@ -27,10 +27,9 @@ internal static class JobFailurePolicy
     /// <param name="participants">Of the failed attempt.</param>
     /// <param name="failures">All attempts at this round since the job was submitted, with the failed one.</param>
     public static Fault? FindFatalFault(
-        SignedJob job, ImmutableArray<HospitalId> participants, SupervisionProtocol.RoundFailed failed,
+        Quorum quorum, ImmutableArray<HospitalId> participants, SupervisionProtocol.RoundFailed failed,
         ImmutableArray<FederationEvent.AttemptFailed> failures)
     {
-        var quorum = job.ChooseQuorum(participants);
         var rules = quorum.Participation;
         var prefix = $"Aggregation {failed.Id.Round}, attempt {failed.Id.Attempt}:";
 

@@ -129,5 +129,8 @@ public static class JobProtocol
     {
         /// <summary>The hospitals of an exact job that has a sum. Otherwise empty.</summary>
         public ImmutableArray<HospitalId> Required { get; init; } = [];
+
+        /// <summary>Whether the job has not committed a round yet.</summary>
+        public bool HasNoRounds { get; init; }
     }
 }

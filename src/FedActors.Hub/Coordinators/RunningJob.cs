@@ -65,6 +65,14 @@ internal sealed class RunningJob(JobProtocol.StartJob start, int? revision, HubC
     public ImmutableArray<HospitalId> ListFixedHospitals(FederationState state) =>
         Signed.Outline.IsExact && !state.Rounds.IsEmpty ? state.Rounds[0].Record.Included : [];
 
+    /// <summary>Whether the next round needs every hospital, because it is the job's first.</summary>
+    public bool AwaitsAll(FederationState state) =>
+        state.Rounds.IsEmpty && hub.HospitalsMayReturn && Terms.Participation.StartsWithAll();
+
+    /// <summary>The hospitals that the next round needs before any of them is charged.</summary>
+    public Quorum ChooseQuorum(FederationState state, ImmutableArray<HospitalId> participants) =>
+        AwaitsAll(state) ? Signed.Quorum.NeedingAll(participants) : Signed.ChooseQuorum(participants);
+
     /// <summary>The hospitals that may be members of a key generation.</summary>
     public ImmutableArray<HospitalId> ListCandidates(
         FederationState state, IReadOnlyDictionary<HospitalId, Dropout> refusals)
@@ -96,7 +104,10 @@ internal sealed class RunningJob(JobProtocol.StartJob start, int? revision, HubC
     /// <param name="generation">A draw prefers its members. Null before the hospitals have agreed on keys.</param>
     public Invitation Invite(FederationState state, GenerationName? generation)
     {
-        var candidates = new EligibleHospitals(state.Roster, start.Approvals, hub.Hospitals.Suspended, ExplainAbsence);
+        var candidates = new EligibleHospitals(state.Roster, start.Approvals, hub.Hospitals.Suspended, ExplainAbsence)
+        {
+            AwaitsAll = AwaitsAll(state),
+        };
         var draw = ChooseDraw(state);
         var invitation = candidates.Invite(Signed, draw, ListFixedHospitals(state));
         if (draw == 0 || generation is null || invitation is Invitation.Blocked)

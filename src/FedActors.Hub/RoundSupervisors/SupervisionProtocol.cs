@@ -34,6 +34,9 @@ internal static class SupervisionProtocol
         /// <summary>The hospitals in the sum of the round before. Their rejections of that sum count.</summary>
         public ImmutableArray<HospitalId> Previous { get; init; } = [];
 
+        /// <summary>Whether all participants must be ready before any of them begins.</summary>
+        public bool AwaitsAll { get; init; }
+
         /// <summary>Refusals of earlier attempts. The log does not repeat them.</summary>
         public ImmutableArray<Dropout> Refusals { get; init; } = [];
     }

@@ -56,6 +56,10 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private Quorum Quorum => field ??= _request.Job.ChooseQuorum(Offer.Participants);
 
+    // Dropouts are tolerated only once the hospitals have been told to begin.
+    private Quorum CurrentQuorum =>
+        _request.AwaitsAll && AwaitsConfirmation && _ready.Count > 0 ? Quorum.NeedingAll(Offer.Participants) : Quorum;
+
     private Thresholds Thresholds => field ??= Quorum.ChooseThresholds(Offer.Participants.Length);
 
     private AttemptAggregator Aggregator => field ??= new(Effects);
@@ -348,7 +352,7 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
     private bool IsIn(HospitalId hospital) => !_pending.HasDropped(hospital);
 
     private bool HasQuorum(IEnumerable<HospitalId> hospitals) =>
-        QuorumCheck.IsMet([.. hospitals], Quorum, Offer.Participants.Length);
+        QuorumCheck.IsMet([.. hospitals], CurrentQuorum, Offer.Participants.Length);
 
     private bool CanMakeSum(IReadOnlyCollection<HospitalId> hospitals)
     {
@@ -530,8 +534,8 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
         End(ended, isOverFor: dropped);
     }
 
-    private void FailBelowQuorum(IReadOnlyCollection<HospitalId> present) =>
-        End(QuorumCheck.Explain(Id, present, Quorum, Offer.Participants.Length, _pending.Dropped), Offer.Invited);
+    private void FailBelowQuorum(IReadOnlyCollection<HospitalId> present) => End(
+        QuorumCheck.Explain(Id, present, CurrentQuorum, Offer.Participants.Length, _pending.Dropped), Offer.Invited);
 
     private void Fail(FaultNumber number, string reason) =>
         End(new RoundFailed(Id, number, reason, _pending.Dropped), Offer.Invited);

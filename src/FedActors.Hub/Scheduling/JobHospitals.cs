@@ -23,6 +23,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
     /// them.</summary>
     public ImmutableArray<HospitalId>? Required { get; set; }
 
+    /// <summary>Whether the job is known to have no committed round. If not, only the coordinator knows.</summary>
+    public bool HasNoRounds { get; set; }
+
     /// <summary>Whether the job needs the same hospitals in all its sums.</summary>
     public bool IsExact => Job.Signed.Outline.IsExact;
 
@@ -157,7 +160,10 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         // Only the coordinator knows the hospitals of an exact job that has begun. It names them when it has to wait.
         if (IsExact && Required is null && !Job.Signed.NeedsAll)
             return new Invitation.Complete([]);
-        var candidates = new EligibleHospitals(Members, Approvals, View.Suspended, explainAbsence);
+        var candidates = new EligibleHospitals(Members, Approvals, View.Suspended, explainAbsence)
+        {
+            AwaitsAll = HasNoRounds && Job.Signed.Terms.Participation.StartsWithAll(),
+        };
         return candidates.Invite(Job.Signed, Job.Signed.DrawsHospitals ? 1 : 0, Required ?? []);
     }
 }

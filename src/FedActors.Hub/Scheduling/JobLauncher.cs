@@ -71,7 +71,8 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
 
     private JobTerms Terms => Job.Signed.Terms;
 
-    private JobHospitals Hospitals => field ??= new(scheduler, name) { Required = isNew ? [] : null };
+    private JobHospitals Hospitals =>
+        field ??= new(scheduler, name) { Required = isNew ? [] : null, HasNoRounds = isNew };
 
     private ScheduledJob? WarmStartSource => Terms.EarlierJob is { } earlier ? scheduler.State.Find(earlier) : null;
 
@@ -311,6 +312,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                         name, started.Committed.Length, SoftwareVersion.Text);
                 _waitReason = null;
                 Hospitals.Required = null;
+                Hospitals.HasNoRounds = false;
                 break;
             case JobProtocol.RoundReported reported:
                 scheduler.Witness(reported.Ledgers);
@@ -322,6 +324,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
                 break;
             case JobProtocol.JobWaits waits:
                 Hospitals.Required = waits.Required;
+                Hospitals.HasNoRounds = waits.HasNoRounds;
                 _wasSentBack = true;
                 AskHospitals();
                 Wait(waits.Reason);

@@ -19,6 +19,10 @@ public sealed record HubContext(IHospitalView Hospitals, HubIdentity Identity)
     /// result. The hospitals of nodes always use masks.</summary>
     public bool HospitalsUseMasks { get; init; } = true;
 
+    /// <summary>Whether an absent hospital can return while a job waits. In a simulation, it returns only in a later
+    /// round, so no job waits for it to start.</summary>
+    public bool HospitalsMayReturn { get; init; } = true;
+
     /// <summary>Whether the hospitals keep their records on disks, so that the hub must witness the heads. The
     /// hospitals of nodes always do.</summary>
     public bool HospitalsHaveDisks { get; init; }

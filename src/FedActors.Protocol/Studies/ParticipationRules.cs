@@ -9,9 +9,9 @@ namespace FedActors.Protocol.Studies;
 /// <summary>Which hospitals a round invites and needs, and how long the hub waits for them.</summary>
 public sealed record ParticipationRules
 {
-    [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated. auto: a "
-        + "training with shared noise needs 80% of the invited hospitals, rounded up. Other jobs with differential "
-        + "privacy, and other training by gradient steps, need 3. Any other job needs all hospitals of its study. "
+    [Setting("Minimum number of hospitals in a round's sum, at least 3. With fewer, the round is repeated. auto: the "
+        + "job starts only with all its hospitals. A training with shared noise then needs 80% of them, rounded up. "
+        + "Jobs with local noise, and other training by gradient steps, need 3. Any other job needs all hospitals. "
         + "Without differential privacy, a sum that may lack a hospital needs the access level trusted.",
         Default = "auto", Minimum = 1, Maximum = 100_000, Word = "auto")]
     [Caption("Minimum participants")]
@@ -48,6 +48,10 @@ public sealed record ParticipationRules
 
     /// <summary>The fewest hospitals in a sum, unless the job needs all.</summary>
     public int GetMinHospitals() => Minimum ?? Thresholds.MinHospitals;
+
+    /// <summary>Whether the job leaves it to the defaults which hospitals it needs. It then starts only with all of
+    /// them, because its author expects all their patients in the result.</summary>
+    public bool StartsWithAll() => Minimum is null && Fraction == 1 && Require.IsEmpty;
 
     /// <summary>Whether these rules are content with a sum that lacks one of these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>

@@ -188,6 +188,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
             FirstPause = TimeSpan.Zero,
             KeptSumBytes = 0,
             HospitalsUseMasks = _usesMasks,
+            HospitalsMayReturn = false,
         };
         var hub = new HubServices(_hospitals, blobs, TimeProvider.System, context);
         return _system.ActorOf(JobScheduler.Props(hub), SimulationSystem.Scheduler);

@@ -50,9 +50,13 @@ public sealed class EpsilonTests
             .And.One.Contain("job.privacy.delta").And.One.Contain("job.privacy.clip"));
     }
 
-    [Test]
-    public void A_privacy_section_that_only_repeats_defaults_gets_a_note() =>
-        Assert.That(Open($"{Train}, privacy.delta = 1e-6").ListNotes(), Has.One.Contain("no differential privacy"));
+    [TestCase("privacy.delta = 1e-6")]
+    [TestCase("privacy {}")]
+    [TestCase("privacy.mode = auto")]
+    [TestCase("privacy.clip = auto")]
+    [TestCase("", "privacy.delta=1e-6")]
+    public void A_privacy_section_without_a_budget_or_a_mode_is_refused(string keys, params string[] overrides) =>
+        Assert.That(Refuse(Open($"{Train}\n{keys}", overrides)), Is.EqualTo("FA-1006 job.conf: job.privacy.epsilon"));
 
     [TestCase("", "FA-1004")]
     [TestCase("{}", "FA-1004")]
@@ -71,6 +75,7 @@ public sealed class EpsilonTests
     [TestCase("""{ "epsilon": 1, "privacy": { "mode": "off" } }""", "FA-1008")]
     [TestCase("""{ "privacy": { "epsilon": null } }""", "FA-1004")]
     [TestCase("""{ "privacy.epsilon": 1 }""", "FA-1003")]
+    [TestCase("""{ "target": "y", "privacy": { "delta": 1e-6 } }""", "FA-1006")]
     public void A_call_with_an_unclear_epsilon_is_refused(string arguments, string code)
     {
         var request = new NotebookRequest { Job = JsonNode.Parse(arguments) };

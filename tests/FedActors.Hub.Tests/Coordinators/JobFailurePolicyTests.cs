@@ -136,7 +136,8 @@ public sealed class JobFailurePolicyTests
     {
         var failure = new FederationEvent.AttemptFailed(
             default, failed.Id, failed.Number, failed.Reason, failed.Dropped);
-        return JobFailurePolicy.FindFatalFault(job, Participants, failed, [.. Enumerable.Repeat(failure, attempts)]);
+        return JobFailurePolicy.FindFatalFault(
+            job.ChooseQuorum(Participants), Participants, failed, [.. Enumerable.Repeat(failure, attempts)]);
     }
 
     private static SupervisionProtocol.RoundFailed Failed(int dropped, DropReason reason) => new(
