@@ -69,16 +69,16 @@ public sealed class NewAnalysisTests
         Assert.That(ReferenceFile.ListAnalysis(new HistogramKind<Bounds>()), Is.EqualTo(expected));
     }
 
-    [TestCase("target = dead", true)]
-    [TestCase("analysis = describe", true)]
-    [TestCase("analysis = regression, family = binomial, formula = \"dead ~ age\"", true)]
-    [TestCase("analysis = histogram", false)]
-    public void A_new_setting_changes_only_the_hashes_of_its_own_analysis(string keys, bool staysEqual)
+    [TestCase("target = dead")]
+    [TestCase("analysis = describe")]
+    [TestCase("analysis = regression, family = binomial, formula = \"dead ~ age\"")]
+    [TestCase("analysis = histogram")]
+    public void A_new_setting_changes_the_hash_of_no_job_that_leaves_it_out(string keys)
     {
         var before = Identify(keys, new HistogramKind<Bounds>());
         var after = Identify(keys, new HistogramKind<BothBounds>());
 
-        Assert.That(after == before, Is.EqualTo(staysEqual));
+        Assert.That(after, Is.EqualTo(before));
     }
 
     private static Digest Identify(string keys, AnalysisKind added) =>

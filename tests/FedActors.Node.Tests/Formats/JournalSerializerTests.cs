@@ -86,6 +86,7 @@ public sealed class JournalSerializerTests : ActorTest
     [
         (new FederationEvent.JobOpened(At, "job", One, [A, B]), "job-accepted/1"),
         (new FederationEvent.RosterChanged(At, [A, B]), "roster-changed/1"),
+        (new FederationEvent.RevisionRaised(At, 5), "revision-raised/1"),
         (new FederationEvent.GenerationBegun(At, new GenerationName(One, Two, [A, B], One)), "generation-begun/1"),
         (new FederationEvent.OfferMade(At, Offer), "offer-made/1"),
         (new FederationEvent.RoundCommitted(At, Record, Sum, [2], 3, [Head]) { Link = One }, "round-committed/1"),
