@@ -358,7 +358,9 @@ class Result(Model):
         return Summary("\n\n".join(lines), self._repr_html_())
 
     def verify(self, fingerprint: str) -> dict[str, Any]:
-        """Verifies the hospitals' signatures on all files in the folder, and returns the requester and the signers.
+        """Verifies the hospitals' signatures on the folder's data files, and returns the requester and the signers.
+
+        The signatures do not cover the report and the plots, which ``["files"]["notCovered"]`` lists.
 
         :param fingerprint: The federation's fingerprint, which you obtain from its office.
         :raises JobError: a file was changed, or a hospital does not confirm the result.

@@ -57,6 +57,8 @@ fa_verify <- function(x, fingerprint) {
   }
   verified <- call_program(c("result", "verify", x$folder, "--fingerprint", fingerprint))
   message(x$name, " is signed by ", paste(verified$computed, collapse = ", "), ".")
+  not_covered <- verified$files$notCovered
+  if (length(not_covered) > 0) message("The signatures do not cover ", paste(not_covered, collapse = ", "), ".")
   invisible(verified)
 }
 

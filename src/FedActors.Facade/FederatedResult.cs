@@ -111,7 +111,8 @@ public sealed class FederatedResult
             var verified = VerifiedResult.Check(folder, federation);
             if (!acceptMissingSigners)
                 verified.RequireAllSigners(folder);
-            if (verified.Files.Others.Remove(ResultFolder.OutdatedMarkerFile) is [var unsigned, ..])
+            var unsignedData = verified.Files.Others.RemoveAll(ResultFolderVerifier.IsPage);
+            if (unsignedData.Remove(ResultFolder.OutdatedMarkerFile) is [var unsigned, ..])
                 throw new FaultException(new Fault(ClientFaults.ResultChanged,
                     "No signature covers this file.", unsigned, "Remove it, or export the job again."));
             return string.Join('\n', verified.Describe());

@@ -29,13 +29,16 @@ public static partial class CsvTables
             yield return ResultTable.FromCurves([.. curves]);
 
         // A manuscript needs these two as they are printed. The other printed tables only round those above.
-        foreach (var table in PaperTables.CreateAll(result).Where(table => table.Name is "table-1" or "estimates"))
+        foreach (var table in PaperTables.CreateAll(result).Where(table => IsForManuscripts(table.Name)))
         {
             // Scripts read the columns by name, so the file keeps its spelling of the interval.
             var head = table.Head.Select(name => name.Replace("(95% CI)", "(95 % CI)", StringComparison.Ordinal));
             yield return (table with { Head = [.. head] }).ToResultTable();
         }
     }
+
+    /// <summary>Whether a table has rounded numbers and labels for readers.</summary>
+    public static bool IsForManuscripts(string name) => name is "table-1" or "estimates";
 
     /// <summary>The name of a table's file. The name comes from a hub, so it may not lead to another folder.</summary>
     public static string GetFileName(ResultTable table) =>

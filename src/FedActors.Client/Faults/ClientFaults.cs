@@ -15,9 +15,8 @@ public static class ClientFaults
     public static readonly FaultNumber OutputHoldsAnotherJob = new(3003, ExitCode.BadInput);
 
     /// <summary>A result file is missing or does not match what the hospitals signed.</summary>
-    /// <remedy>Export the job again. Reports and tables can differ between FedActors versions, so if another version
-    /// exported them, either verify with that version or remove those files. The signed figures are in
-    /// <c>result.json</c>.</remedy>
+    /// <remedy>Export the job again. The signed figures are in <c>result.json</c>, so if the error names another
+    /// file, you can also remove that file and verify the rest.</remedy>
     public static readonly FaultNumber ResultChanged = new(8212, ExitCode.VerificationFailed);
 
     /// <summary>One of the hospitals that contributed to the result has not signed it. The hospital may have been

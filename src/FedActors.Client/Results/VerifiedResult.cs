@@ -63,6 +63,26 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
                     + $"alone, add {AcceptMissingSigners}."));
     }
 
+    /// <summary>Replaces the report, the model card and the plots in a folder with those of this result.</summary>
+    /// <returns>Their names.</returns>
+    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
+    public ImmutableArray<string> WritePages(string path)
+    {
+        var scratch = Directory.CreateTempSubdirectory("fedactors-pages-");
+        try
+        {
+            new ResultFolder(scratch.FullName).WriteExport(Files.Result, weights: null, Evidence);
+            var pages = scratch.GetFiles().Where(file => ResultFolderVerifier.IsPage(file.Name)).ToList();
+            foreach (var page in pages)
+                new ResultFolder(path).Write(page.Name, File.ReadAllBytes(page.FullName));
+            return [.. pages.Select(page => page.Name).Order(StringComparer.Ordinal)];
+        }
+        finally
+        {
+            scratch.Delete(recursive: true);
+        }
+    }
+
     public object ToDocument() => new
     {
         Verified = true,
@@ -79,7 +99,7 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         Versions = Signed.Select(answer => new { Hospital = $"{answer.Hospital}", answer.Version }),
         Missing,
         ResultSha256 = $"{Evidence.Claim.Result}",
-        Files = new { Files.Matching, Files.Absent, NotCovered = Files.Others },
+        Files = new { Files.Matching, Files.NumbersOnly, Files.Absent, NotCovered = Files.Others },
         NotProven = ListLimits(),
     };
 
@@ -106,6 +126,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         if (!Missing.IsEmpty)
             yield return $"Not signed  {string.Join(", ", Missing)}";
         yield return $"Unchanged   {string.Join(", ", Files.Matching)}";
+        if (!Files.NumbersOnly.IsEmpty)
+            yield return $"Numbers     {string.Join(", ", Files.NumbersOnly)}";
         if (!Files.Absent.IsEmpty)
             yield return $"Absent      {string.Join(", ", Files.Absent)}";
         // One line for each file, so that no long name can push another out of sight.
@@ -120,6 +142,12 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
     {
         foreach (var warning in Files.Result.Warnings.Where(warning => warning.Code == JobFaults.JobNotDone.Code()))
             yield return warning.Text;
+        if (!Files.NumbersOnly.IsEmpty)
+            yield return $"Only the numbers are verified in {string.Join(", ", Files.NumbersOnly)}. The wording or "
+                + "the choice of columns differs from this version's.";
+        if (Files.Others.Any(ResultFolderVerifier.IsPage))
+            yield return "The signatures do not cover reports and plots. 'fedactors result report' writes them again "
+                + "from the verified result.";
         yield return "The signers have checked each of the hub's sums. Nobody can check a hospital's own data.";
         yield return "A hospital may have replaced its data since. 'fedactors study show' lists the current snapshots.";
         if (!Missing.IsEmpty)

@@ -321,18 +321,18 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
     /// <summary>Writes <c>model.safetensors</c>, in the model's own number type.</summary>
     public void WriteSafetensors(Stream file)
     {
-        var numbers = Weights.ParameterBytes().Span;
-        if (Model.IsNetwork)
-        {
-            file.Write(Graph.Span);
-            file.Write(numbers);
-            return;
-        }
+        file.Write(Model.IsNetwork ? Graph.Span : CreateSafetensorsHeader());
+        file.Write(Weights.ParameterBytes().Span);
+    }
+
+    /// <summary>The bytes of <c>model.safetensors</c> before its numbers. A network has its graph there.</summary>
+    public byte[] CreateSafetensorsHeader()
+    {
         List<(string, string)> metadata =
             [("format", Schema), ("job", Job), ("kind", EnumText.Of(Model.Kind)), ("modelSha256", Sha256)];
         if (ContainsPatientData)
             metadata.Add((PatientDataMark.Key, "true"));
-        Safetensors.Write(file, Model.Layout, numbers, metadata);
+        return Safetensors.CreateHeader(Model.Layout, metadata);
     }
 
     private string Formula => Model.Kind switch

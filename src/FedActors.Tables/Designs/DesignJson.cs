@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -20,8 +21,18 @@ public static class DesignJson
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { LeaveOutEmptyValues } },
     };
 
-    /// <summary>The key <c>design</c> of a model.</summary>
-    public static JsonNode Write(ModelDesign design) => JsonSerializer.SerializeToNode(Finish(design), Options)!;
+    // The JSON that a design was read from. A changed copy is another design, and has no entry.
+    private static readonly ConditionalWeakTable<ModelDesign, string> Sources = [];
+
+    /// <summary>The key <c>design</c> of a model. A design that was read gets no key that it did not have, so a
+    /// model keeps its hash when a later version adds a property.</summary>
+    public static JsonNode Write(ModelDesign design)
+    {
+        var json = JsonSerializer.SerializeToNode(Finish(design), Options)!;
+        if (Sources.TryGetValue(design, out var source))
+            RemoveNewKeys(json, JsonNode.Parse(source));
+        return json;
+    }
 
     /// <summary>Reads JSON that a stranger may have written.</summary>
     /// <exception cref="JsonException">It has another form, or its features do not fit its terms.</exception>
@@ -30,6 +41,7 @@ public static class DesignJson
         if (HasNull(json))
             throw new JsonException("A part of the design is missing.");
         var design = Finish(json.Deserialize<ModelDesign>(Options)!);
+        Sources.Add(design, json!.ToJsonString());
         try
         {
             var fits = design.Features.IsEmpty || design.Features.Length == design.Matrix.Design.Columns.Length;
@@ -47,6 +59,24 @@ public static class DesignJson
         Categories = [.. design.Categories.Select(levels => levels with { Small = [] })],
         Features = [.. design.Features.Select(feature => feature with { IsLeftOut = false })],
     };
+
+    private static void RemoveNewKeys(JsonNode? json, JsonNode? source)
+    {
+        if (json is JsonArray items && source is JsonArray sourceItems)
+        {
+            foreach (var (item, sourceItem) in items.Zip(sourceItems))
+                RemoveNewKeys(item, sourceItem);
+        }
+        if (json is not JsonObject section || source is not JsonObject sourceSection)
+            return;
+        foreach (var (key, value) in section.ToList())
+        {
+            if (sourceSection.TryGetPropertyValue(key, out var sourceValue))
+                RemoveNewKeys(value, sourceValue);
+            else
+                section.Remove(key);
+        }
+    }
 
     private static bool HasNull(JsonNode? json) => json switch
     {

@@ -63,14 +63,13 @@ public sealed class ResultCommandsTests
     [TestCase("model.safetensors")]
     [TestCase("model.onnx")]
     [TestCase("terms.csv")]
-    [TestCase("report.html")]
-    public void A_changed_byte_in_any_file_is_found(string name)
+    public void A_changed_byte_in_any_data_file_is_found(string name)
     {
         Export(_office, ResultVerdict.Computed, ResultVerdict.Computed);
         var path = Path.Combine(_folder, name);
         var sound = File.ReadAllBytes(path);
 
-        foreach (var at in (int[])[0, 9, sound.Length / 3, sound.Length / 2, sound.Length - 3])
+        foreach (var at in (int[])[0, 20, sound.Length / 2, 2 * sound.Length / 3, sound.Length - 3])
         {
             byte[] changed = [.. sound];
             changed[at] ^= 1;
@@ -141,36 +140,80 @@ public sealed class ResultCommandsTests
 
         ChangeSignatures(file => file["evidence"]!["answers"]!.AsArray().RemoveAt(1));
 
-        // The report and the card name each signer's snapshot.
-        AssertFails(Verify(_office), "FA-8212");
-        File.Delete(Path.Combine(_folder, "report.html"));
-        File.Delete(Path.Combine(_folder, "model-card.html"));
         AssertFails(Verify(_office), "FA-8215", "milan");
     }
 
     [Test]
-    public void A_false_headline_fails_even_if_the_file_of_signatures_repeats_it([Values] bool isRepeated)
+    public void Extra_words_in_the_file_of_signatures_fail()
     {
         ExportSignedByAll();
-        var title = new string('\u200b', 2000) + "External validation: AUROC 0.93";
-        var report = Path.Combine(_folder, "report.html");
 
-        File.WriteAllText(
-            report, File.ReadAllText(report).Replace("<h1>fit<", $"<h1>{title}<", StringComparison.Ordinal));
-        if (isRepeated)
-            ChangeSignatures(file => file["words"] = new JsonObject { ["title"] = title });
+        ChangeSignatures(file => file["words"] = new JsonObject { ["title"] = "External validation: AUROC 0.93" });
 
-        AssertFails(Verify(_office), isRepeated ? "FA-8213" : "FA-8212");
+        AssertFails(Verify(_office), "FA-8213");
     }
 
     [Test]
-    public void A_report_under_another_name_is_named_as_not_covered()
+    public void A_page_is_not_covered_and_can_be_written_again([Values("report.html", "model-card.html")] string name)
+    {
+        ExportSignedByAll();
+        var page = Path.Combine(_folder, name);
+        var sound = File.ReadAllText(page);
+        Assert.That(ListFiles("notCovered"), Does.Contain(name));
+
+        File.WriteAllText(page, "External validation: AUROC 0.93");
+
+        Assert.That(Verify(_office).Output, Does.Contain($"Not covered {name}").And.Contain("result report"));
+        Assert.That(WritePages().ExitCode, Is.Zero);
+        Assert.That(File.ReadAllText(page), Is.EqualTo(sound));
+    }
+
+    [Test]
+    public void No_page_is_written_from_a_changed_result()
+    {
+        ExportSignedByAll();
+        File.Delete(Path.Combine(_folder, "report.html"));
+        File.AppendAllText(Path.Combine(_folder, "result.json"), " ");
+
+        AssertFails(WritePages(), "FA-8212");
+        Assert.That(Path.Combine(_folder, "report.html"), Does.Not.Exist);
+    }
+
+    [TestCase("formula", "numbersOnly")]
+    [TestCase("inputs", "matching")]
+    public void A_model_file_may_lack_a_key_that_does_not_define_the_model(string key, string list)
     {
         ExportSignedByAll();
 
-        File.Move(Path.Combine(_folder, "report.html"), Path.Combine(_folder, "report.htm"));
+        ChangeJson("model.json", file => file.AsObject().Remove(key));
 
-        Assert.That(Verify(_office).Output, Does.Match("Absent +report.html").And.Match("Not covered +report.htm"));
+        Assert.That(ListFiles(list), Does.Contain("model.json"));
+    }
+
+    [Test]
+    public void A_model_file_with_another_meaning_fails([Values("target", "threshold", "weight")] string part)
+    {
+        ExportSignedByAll();
+
+        ChangeJson("model.json", part switch
+        {
+            "target" => file => file["design"]!.AsObject().Remove("target"),
+            "threshold" => file => file["threshold"] = 0.25,
+            _ => file => file["tensors"]![0]!["values"]![0] = 0.25,
+        });
+
+        AssertFails(Verify(_office), "FA-8212", "model.json");
+    }
+
+    [Test]
+    public void An_onnx_file_may_name_another_producer_version()
+    {
+        ExportSignedByAll();
+
+        // Field 3 with three bytes of text.
+        File.AppendAllBytes(Path.Combine(_folder, "model.onnx"), [0x1A, 3, .. "7.0"u8]);
+
+        Assert.That(ListFiles("numbersOnly"), Is.EqualTo(["model.onnx"]));
     }
 
     [Test]
@@ -192,9 +235,21 @@ public sealed class ResultCommandsTests
         Assert.That(Verify(_office).ExitCode, Is.Zero);
     }
 
-    private void ChangeSignatures(Action<JsonNode> change)
+    private List<string> ListFiles(string list)
     {
-        var path = Path.Combine(_folder, SignatureFile.Name);
+        var (exit, output, error) = Verify(_office, "--json");
+        Assert.That(exit, Is.Zero, output + error);
+        return [.. JsonNode.Parse(output)!["files"]![list]!.AsArray().GetValues<string>()];
+    }
+
+    private (int ExitCode, string Output, string Error) WritePages() =>
+        Fedactors.RunHere("result", "report", _folder, "--fingerprint", $"{_office.Federation.Fingerprint}");
+
+    private void ChangeSignatures(Action<JsonNode> change) => ChangeJson(SignatureFile.Name, change);
+
+    private void ChangeJson(string name, Action<JsonNode> change)
+    {
+        var path = Path.Combine(_folder, name);
         var file = JsonNode.Parse(File.ReadAllText(path))!;
         change(file);
         File.WriteAllText(path, file.ToJsonString());
