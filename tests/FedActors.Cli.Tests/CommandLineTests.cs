@@ -306,14 +306,6 @@ public sealed class CommandLineTests
         Assert.That(Lines(_output).Max(line => line.Length), Is.AtMost(100));
     }
 
-    [TestCase("bench", "tests/FedActors.Benchmarks")]
-    [TestCase("stats", "analysis = describe")]
-    public async Task A_removed_command_is_an_error_that_names_its_successor(string command, string successor)
-    {
-        Assert.That(await Run(command, "job.conf"), Is.EqualTo(4));
-        Assert.That(_progress.ToString(), Does.StartWith("FA-1010").And.Contain(successor));
-    }
-
     [Test]
     public async Task A_broken_pipe_is_not_a_failure()
     {

@@ -257,8 +257,6 @@ public sealed class SimulateTests
         "job.secure-aggregation.weight-cap=39")]
     [TestCase("FA-1008", "job.secure-aggregation.ring-bits", "simulate", Job, "--set",
         "job.secure-aggregation.weight-cap=16000000", "--set", "job.secure-aggregation.ring-bits=32")]
-    [TestCase("FA-1007", "was removed", "simulate", Job, "--set", "job.training.algorithm=krum")]
-    [TestCase("FA-1003", "was removed", "simulate", Job, "--set", "job.secure-aggregation.enabled=off")]
     [TestCase("FA-2001", "nobody.csv", "simulate", Job, "--set", "job.data.query=SELECT * FROM 'nobody.csv'")]
     [TestCase("FA-2010", "SHA-256", "simulate", "samples/stroke/job.conf")]
     [TestCase("FA-2010", "SHA-256", "simulate", "tests/jobs/heart-disease/job.conf")]

@@ -60,7 +60,7 @@ public sealed class BadInputTests
         {
             Settings = ["job.model.kind=mlp", "job.model.hidden=[16,0]"],
         },
-        ["a strategy that was removed"] =
+        ["an unknown algorithm"] =
             new("FA-1007", "job.training.algorithm") { Settings = ["job.training.algorithm=median"] },
     };
 

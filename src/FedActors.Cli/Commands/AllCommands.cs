@@ -19,12 +19,6 @@ internal delegate Task<RunOutcome> Simulate(
 /// <summary>The commands of <c>fedactors</c>.</summary>
 internal sealed class AllCommands
 {
-    private static readonly Dictionary<string, string> RemovedCommands = new(StringComparer.Ordinal)
-    {
-        ["bench"] = "In a checkout, run: dotnet run -c Release --project tests/FedActors.Benchmarks -- NAME [options]",
-        ["stats"] = "Set analysis = describe in the job, then run it with 'fedactors simulate' or 'fedactors job run'.",
-    };
-
     private readonly CommandShell _shell;
 
     /// <param name="startNode">Null: each node of a rehearsal is a process.</param>
@@ -63,7 +57,6 @@ internal sealed class AllCommands
         _shell = new CommandShell(terminal, root, "fedactors", "Committed rounds are kept.")
         {
             Overview = CommandOverview.Write(root.Description!),
-            RemovedCommands = RemovedCommands,
         };
         Root = root;
     }

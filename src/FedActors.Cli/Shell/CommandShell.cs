@@ -39,9 +39,6 @@ public sealed class CommandShell
     /// <summary>The lines of the program's own <c>--help</c>. Empty: the usual list of commands.</summary>
     public IReadOnlyList<string> Overview { get; init; } = [];
 
-    /// <summary>The commands of earlier versions, and what a person should do instead.</summary>
-    public IReadOnlyDictionary<string, string> RemovedCommands { get; init; } = new Dictionary<string, string>();
-
     /// <summary>The option of every command.</summary>
     public static Option<bool> CreateJsonOption() => new("--json")
     {
@@ -56,9 +53,6 @@ public sealed class CommandShell
         var json = args.Contains("--json");
         try
         {
-            if (args is [var first, ..] && RemovedCommands.TryGetValue(first, out var successor))
-                throw new FaultException(new Fault(
-                    InputFaults.Usage, $"The command '{first}' was removed.", "command line", successor));
             var unknown = ListUnknownTokens(parsed);
             if (parsed.Action is not HelpWithExample && (parsed.Errors.Count > 0 || unknown.Length > 0))
                 throw new FaultException(ListUsageFaults(parsed, unknown));

@@ -143,11 +143,6 @@ public sealed class HoconReader : ISectionReader
         // A missing key or a wrong type already has its fault.
         if (!Has(key) || IsFaulty(key))
             return names.First();
-        if (RemovedSettings.FindSuccessor(GetPath(key), text) is { } successor)
-        {
-            Report(InputFaults.UnknownName, $"'{text}' was removed from FedActors.", key, successor);
-            return names.First();
-        }
         var nearest = SpellingSuggestion.FindClosest(text, names);
         Report(InputFaults.UnknownName, $"'{text}' is not an accepted value.",
             key, (nearest is null ? "" : $"Did you mean '{nearest}'? ") + "Accepted values: "
@@ -318,11 +313,6 @@ public sealed class HoconReader : ISectionReader
     {
         foreach (var key in UnreadKeys)
         {
-            if (RemovedSettings.FindSuccessor(GetPath(key)) is { } successor)
-            {
-                Report(InputFaults.UnknownKey, $"'{key}' was removed from FedActors.", key, successor);
-                continue;
-            }
             var nearest = SpellingSuggestion.FindClosest(key, _requestedKeys)
                 ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
             Report(InputFaults.UnknownKey, $"'{key}' is not a known key.",
