@@ -75,8 +75,8 @@ internal static partial class CsvComparison
     [GeneratedRegex(@"(?<=^|[,;\t\r\n])'+")]
     private static partial Regex FormulaEscapePattern();
 
-    // Includes the sign, as in "−0.3" and "<0.001", but not the digit of a name such as "Q1".
-    [GeneratedRegex(@"(?<![\p{L}\d])(?:[<>≤≥] ?)?[-−]?\.?\d+(?:[.,]\d+)*(?:[eE][-−+]?\d+)?")]
+    // Includes the sign, as in "−0.3" and "<0.001", but not the digits of a word such as "Q1" or "25th".
+    [GeneratedRegex(@"(?<![\p{L}\d])(?!\d+th\b)(?:[<>≤≥] ?)?[-−]?\.?\d+(?:[.,]\d+)*(?:[eE][-−+]?\d+)?")]
     private static partial Regex NumberPattern();
 
     [GeneratedRegex(@"95\s?%\s(?=CI|confidence|interval)")]

@@ -41,11 +41,11 @@ internal static class ModelFileComparison
     public static FileMatch CompareSafetensors(string file, TrainedModel model)
     {
         using var stream = File.OpenRead(file);
-        if (SavedWeights.Read(stream, model.Model.Network).Weights.Hash != model.Weights.Hash)
+        if (SavedWeights.Read(stream, model.Metadata.Network).Weights.Hash != model.Weights.Hash)
             return FileMatch.Changed;
 
         // A network's header is part of its graph, whose hash has just been checked.
-        if (model.Model.IsNetwork)
+        if (model.Metadata.Network is not null)
             return FileMatch.Same;
         var header = new byte[Safetensors.Open(stream).Start];
         stream.Position = 0;

@@ -84,7 +84,7 @@ public sealed class ResultFolderVerifier(string path)
             return comparisons;
         comparisons["model.json"] = file => ModelFileComparison.CompareJson(file, model);
         comparisons[WeightsFile] = file => ModelFileComparison.CompareSafetensors(file, model);
-        if (model.Model.IsBuiltIn)
+        if (model.Metadata is { Script: null, Network: null })
             comparisons["model.onnx"] = file => ModelFileComparison.CompareOnnx(file, model);
         return comparisons;
     }

@@ -37,6 +37,15 @@ public sealed class CsvComparisonTests
     public void A_table_for_manuscripts_may_also_be_reworded(string rows, string expected) =>
         Assert.That($"{CsvComparison.Compare(rows.Replace('|', '\n'), Estimates)}", Is.EqualTo(expected));
 
+    [TestCase("Median [25th; 75th percentile],7", "NumbersOnly")]
+    [TestCase("Median [25th; 75th percentile],8", "Changed")]
+    public void An_ordinal_in_a_label_is_a_word(string row, string expected)
+    {
+        var table = ResultTable.FromTexts("table-1", ["Variable", "All"], [["Median (Q1, Q3)", "7"]]);
+
+        Assert.That($"{CsvComparison.Compare($"Variable,All\n{row}", table)}", Is.EqualTo(expected));
+    }
+
     [Test]
     public void A_text_that_is_no_table_is_refused([Values("", "name,p\nsex", "name\n\"sex")] string text) =>
         Assert.That(() => CsvComparison.Compare(text, Terms), Throws.InstanceOf<FormatException>());
