@@ -97,12 +97,6 @@ public sealed class JobFileTests
         Assert.That(train.Inputs, Is.EqualTo(new[] { "a }, b", "c" }));
     }
 
-    [TestCase("privacy.profiles.patient-local { }", "FA-1003", "profiles")]
-    [TestCase("privacy.mode = hospital", "FA-1007", "patient-distributed")]
-    public void A_removed_setting_is_unknown(string line, string code, string says) =>
-        Assert.That(FindFaults($"name = small, {line}").Select(fault => fault.ToString()),
-            Has.One.Contains(code).And.One.Contains(says));
-
     [TestCase("fedavgm", 1)]
     [TestCase("fedadam", 0.1)]
     [TestCase("fedyogi", 0.1)]

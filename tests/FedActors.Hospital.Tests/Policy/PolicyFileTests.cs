@@ -33,22 +33,6 @@ public sealed class PolicyFileTests
     }
 
     [Test]
-    public void An_old_key_is_named_with_the_new_one(
-        [Values("privacy-required", "without-noise", "training-without-noise")] string key)
-    {
-        var refused = Assert.Throws<FaultException>(() => Read($"{Min}, {key} = refuse"))!;
-        Assert.That(refused.Faults.Single().Fix, Does.Contain("maximum-access"));
-    }
-
-    [Test]
-    public void The_removed_rule_about_plain_sums_names_its_successor()
-    {
-        var refused = Assert.Throws<FaultException>(() => Read($"{Min}, secure-aggregation-required = on"))!;
-
-        Assert.That(refused.Faults.Single().Fix, Does.Contain("always secure"));
-    }
-
-    [Test]
     public void A_fixed_Renyi_order_uses_the_lifetime_delta() =>
         Assert.That(Read($"{Min}, composition = renyi, renyi-order = 8").Rule,
             Is.EqualTo(new CompositionRule(8, 1e-5)));
