@@ -7,7 +7,6 @@ using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Records;
 
@@ -20,6 +19,28 @@ namespace FedActors.Hospital.Records;
 /// <summary>The <see cref="StudyLog"/> in a hospital's data folder.</summary>
 public sealed class StudyLogFile : IStoredStudyLog, IHashChain
 {
+    // The names are stored, so they never change.
+    private static readonly JsonDerivedType[] EventNames =
+    [
+        new(typeof(StudyEvent.StudyReceived), "study-received"),
+        new(typeof(StudyEvent.JobReceived), "job-received"),
+        new(typeof(StudyEvent.RequestTooCostly), "request-too-costly"),
+        new(typeof(StudyEvent.StudyApproved), "study-approved"),
+        new(typeof(StudyEvent.StudyRefused), "study-refused"),
+        new(typeof(StudyEvent.AmendmentRefused), "amendment-refused"),
+        new(typeof(StudyEvent.ResultHeld), "result-held"),
+        new(typeof(StudyEvent.ResultAccepted), "result-accepted"),
+        new(typeof(StudyEvent.JobDecided), "job-decided"),
+        new(typeof(StudyEvent.JobBegun), "job-begun"),
+        new(typeof(StudyEvent.ReadingFailed), "reading-failed"),
+        new(typeof(StudyEvent.IncidentAcknowledged), "incident-acknowledged"),
+        new(typeof(StudyEvent.SnapshotDeleted), "snapshot-deleted"),
+        new(typeof(StudyEvent.RulesNoted), "rules-noted"),
+        new(typeof(StudyEvent.LedgerReconciled), "ledger-reconciled"),
+        new(typeof(StudyEvent.ScopeRecorded), "scope-recorded"),
+        new(typeof(StudyEvent.Restored), "restored"),
+    ];
+
     private static readonly JsonSerializerOptions Json = new(StudyJson.Options)
     {
         WriteIndented = false,
@@ -203,8 +224,8 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         if (type.Type != typeof(StudyEvent))
             return;
         type.PolymorphismOptions = new JsonPolymorphismOptions { TypeDiscriminatorPropertyName = "event" };
-        foreach (var kind in typeof(StudyEvent).GetNestedTypes())
-            type.PolymorphismOptions.DerivedTypes.Add(new JsonDerivedType(kind, EnumText.Of(kind.Name)));
+        foreach (var kind in EventNames)
+            type.PolymorphismOptions.DerivedTypes.Add(kind);
     }
 
     /// <summary>A decision with its place in the study log.</summary>
