@@ -1,13 +1,25 @@
 using System.Collections.Immutable;
 using System.Text;
 using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Datasets;
 
 /// <summary>A data officer's word that some findings are no faults. It stays at the hospital.</summary>
 /// <param name="Texts">The <see cref="LocalFinding.Text"/> of each finding that they have read.</param>
-public sealed record FindingDismissal(DateTimeOffset At, string Officer, string Reason, ImmutableArray<string> Texts);
+public sealed record FindingDismissal(DateTimeOffset At, string Officer, string Reason, ImmutableArray<string> Texts)
+{
+    /// <summary>The <see cref="LocalFinding.Key"/> of each of these findings.</summary>
+    public ImmutableArray<string> Keys
+    {
+        get => field.IsDefault ? [.. Texts.Select(LocalFinding.ToKey)] : field;
+        init;
+    }
+
+    /// <summary>Whether the officer has read this finding, in these or in other words.</summary>
+    public bool Covers(LocalFinding finding) => Keys.Contains(finding.Key) || Texts.Contains(finding.Text);
+}
 
 /// <summary>All that the jobs have found in one column of one snapshot.</summary>
 /// <param name="Subject">The column. Findings without a column have their job's name.</param>
@@ -28,17 +40,36 @@ public sealed class FindingStore(SnapshotFolder folder)
 {
     private readonly Lock _writing = new();
 
-    /// <summary>Oldest first. A damaged file counts as empty.</summary>
+    /// <summary>Oldest first.</summary>
+    /// <exception cref="FaultException">FA-3020: the findings or a mark cannot be read.</exception>
     public ImmutableArray<StoredFinding> List(Digest snapshot) =>
         [.. ReadFindings(snapshot).Select(kept => kept with { Mark = FindMark(snapshot, kept.Subject, kept.Kinds) })];
 
+    /// <summary>As <see cref="List"/>, but an unreadable file is shown as an open finding. An officer's pages stay
+    /// usable this way, so that they can still withdraw a study.</summary>
+    public ImmutableArray<StoredFinding> ListForOfficer(Digest snapshot)
+    {
+        try
+        {
+            return List(snapshot);
+        }
+        catch (FaultException e)
+        {
+            var fault = e.Faults[0];
+            var finding = new LocalFinding($"{fault.Number.Code()}: {fault.What}", $"{fault.Where}: {fault.Fix}");
+            return [new StoredFinding("unreadable findings", [finding], Jobs: [])];
+        }
+    }
+
     /// <summary>Whether an officer has checked this kind of finding in its column.</summary>
+    /// <exception cref="FaultException">FA-3020: the mark cannot be read.</exception>
     public bool IsChecked(Digest snapshot, LocalFinding finding) =>
         finding.Column is { } column && FindMark(snapshot, column, [finding]) is not null;
 
     /// <param name="job">As STUDY.JOB.</param>
     /// <returns>Whether no job has found this in the snapshot before.</returns>
     /// <exception cref="IOException">The folder cannot be written.</exception>
+    /// <exception cref="FaultException">FA-3020: the earlier findings cannot be read.</exception>
     public bool Keep(Digest snapshot, string job, LocalFinding finding)
     {
         lock (_writing)
@@ -49,7 +80,7 @@ public sealed class FindingStore(SnapshotFolder folder)
                 all.Add(new StoredFinding(subject, Kinds: [], Jobs: []));
             var index = all.FindIndex(storedFinding => storedFinding.Subject == subject);
             var kept = all[index];
-            var isNew = !kept.Kinds.Any(known => known.Text == finding.Text);
+            var isNew = !kept.Kinds.Any(known => known.Key == finding.Key || known.Text == finding.Text);
             if (!isNew && kept.Jobs.Contains(job))
                 return false;
             var kinds = isNew ? kept.Kinds.Add(finding) : kept.Kinds;
@@ -80,15 +111,22 @@ public sealed class FindingStore(SnapshotFolder folder)
             File.Delete(file);
     }
 
-    private List<StoredFinding> ReadFindings(Digest snapshot) =>
-        SnapshotStore.ReadJson<List<StoredFinding>>(NameFindings(snapshot)) ?? [];
+    private static bool IsComplete(StoredFinding? finding) =>
+        finding is { Subject: not null, Kinds.IsDefault: false, Jobs.IsDefault: false }
+        && finding.Kinds.All(kind => kind?.Text is not null);
+
+    private List<StoredFinding> ReadFindings(Digest snapshot)
+    {
+        var findings = SnapshotStore.ReadJson<List<StoredFinding>>(
+            NameFindings(snapshot), all => all.TrueForAll(IsComplete), "Later jobs then record their findings again.");
+        return findings ?? [];
+    }
 
     private FindingDismissal? FindMark(Digest snapshot, string subject, ImmutableArray<LocalFinding> findings)
     {
-        if (SnapshotStore.ReadJson<FindingDismissal>(
-            NameMark(snapshot, subject)) is not { Texts.IsDefault: false } mark)
-            return null;
-        return findings.All(finding => mark.Texts.Contains(finding.Text)) ? mark : null;
+        var mark = SnapshotStore.ReadJson<FindingDismissal>(
+            NameMark(snapshot, subject), stored => !stored.Texts.IsDefault, "Then mark the finding as checked again.");
+        return mark is not null && findings.All(mark.Covers) ? mark : null;
     }
 
     private string NameFindings(Digest snapshot) => Path.Combine(folder.Path, $"{snapshot}.findings.json");

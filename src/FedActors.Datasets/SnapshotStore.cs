@@ -51,26 +51,24 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         return new Digest(sha256.Hash);
     }
 
-    /// <summary>Returns the snapshot's patient fingerprints, or null if their file is missing or damaged.</summary>
-    public PatientFingerprints? FindFingerprints(Digest hash)
-    {
-        try
-        {
-            using var reader = new BinaryReader(File.OpenRead(GetPath(hash, "marks")));
-            return PatientFingerprints.Read(reader);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return null;
-        }
-    }
+    /// <summary>Returns the snapshot's patient fingerprints, or null if their file is missing.</summary>
+    /// <exception cref="FaultException">FA-3020: the file cannot be read.</exception>
+    public PatientFingerprints? FindFingerprints(Digest hash) => StoredRecord.Read(
+        GetPath(hash, "marks"), ReadFingerprints, "New snapshots can then no longer be compared with this one.");
 
     /// <summary>Saves the evaluation of a job's final model on this hospital's patients.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
-    public void SaveEvaluation<T>(string job, T evaluation) => WriteJson(GetEvaluationPath(job), evaluation);
+    /// <exception cref="FaultException">FA-3020: an earlier evaluation cannot be read, so it stays.</exception>
+    public void SaveEvaluation<T>(string job, T evaluation) where T : class
+    {
+        _ = FindEvaluation<T>(job);
+        WriteJson(GetEvaluationPath(job), evaluation);
+    }
 
-    /// <summary>Null if the job has tested no model here, or if the file is damaged.</summary>
-    public T? FindEvaluation<T>(string job) where T : class => ReadJson<T>(GetEvaluationPath(job));
+    /// <summary>Null if the job has tested no model here.</summary>
+    /// <exception cref="FaultException">FA-3020: the file cannot be read.</exception>
+    public T? FindEvaluation<T>(string job) where T : class =>
+        ReadJson<T>(GetEvaluationPath(job), _ => true, "The console then shows this job without your own figures.");
 
     /// <summary>Writes a new snapshot. No job can open it before <see cref="Draft.Publish"/>.</summary>
     /// <exception cref="IOException">The folder cannot be written.</exception>
@@ -147,13 +145,25 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         File.Move(part, path, overwrite: true);
     }
 
-    internal static T? ReadJson<T>(string path) where T : class
+    internal static T? ReadJson<T>(string path, Func<T, bool> isComplete, string ifMoved) where T : class
     {
+        return StoredRecord.Read(path, Read, ifMoved);
+
+        T? Read(string file)
+        {
+            var record = JsonSerializer.Deserialize<T>(File.ReadAllBytes(file), ResultJson.Compact);
+            return record is not null && isComplete(record) ? record : null;
+        }
+    }
+
+    private static PatientFingerprints? ReadFingerprints(string file)
+    {
+        using var reader = new BinaryReader(File.OpenRead(file));
         try
         {
-            return JsonSerializer.Deserialize<T>(File.ReadAllBytes(path), ResultJson.Compact);
+            return PatientFingerprints.Read(reader);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        catch (ArgumentException)
         {
             return null;
         }

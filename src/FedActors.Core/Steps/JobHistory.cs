@@ -77,19 +77,22 @@ public sealed class JobHistory
     public static JobHistory Begin(AnalysisRun run, GlobalModel weights, int members) =>
         new(run, run.Start(weights), [], run.Hash) { MemberCount = members };
 
-    /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
+    /// <summary>Reads <see cref="Write"/>. Null if the parts belong to another job.</summary>
+    /// <exception cref="InvalidDataException">The parts are damaged.</exception>
     public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members)
     {
         if (parts is not [var header, var stateParts, var weights, var keptModel]
             || OutcomeJson.Read<Stored>(header) is not { } stored)
-            return null;
+            throw new InvalidDataException();
         var state = new AnalysisState(StateParts.Parse(stateParts), ReadModel(weights))
         {
             Kept = ReadModel(keptModel),
             Sums = stored.Rounds.Length,
         };
-        if (stored.Run != run.Hash || stored.State != state.Hash || state.Parts.KeptModel != state.Kept.Hash)
+        if (stored.Run != run.Hash)
             return null;
+        if (stored.State != state.Hash || state.Parts.KeptModel != state.Kept.Hash)
+            throw new InvalidDataException();
         var hasTrained = stored.Rounds.Any(round => round.Iteration > 0);
         return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
         {

@@ -20,8 +20,10 @@ public sealed class FindingMarks(DataOfficer officer)
     /// <returns>The finding as it is now.</returns>
     /// <exception cref="FaultException">FA-8114: the study is not approved, or has no such finding.</exception>
     public StoredFinding Check(string name, string subject, string reason) => SetMark(name, subject,
-        finding =>
-            new FindingDismissal(officer.Now, officer.Name, reason, [.. finding.Kinds.Select(kind => kind.Text)]));
+        finding => new FindingDismissal(officer.Now, officer.Name, reason, [.. finding.Kinds.Select(kind => kind.Text)])
+        {
+            Keys = [.. finding.Kinds.Select(kind => kind.Key)],
+        });
 
     /// <summary>Undoes <see cref="Check"/>.</summary>
     /// <inheritdoc cref="Check" path="/param[@name='subject']|/returns|/exception"/>

@@ -154,7 +154,7 @@ public sealed record StudyReview(
 
     /// <summary>What the checks have found in the approved snapshot, once for each column.</summary>
     public ImmutableArray<StoredFinding> ListFindings() => Study.Approval is { } approval
-        ? new FindingStore(HospitalPatients.GetSnapshotFolder(Node)).List(approval.Snapshot)
+        ? new FindingStore(HospitalPatients.GetSnapshotFolder(Node)).ListForOfficer(approval.Snapshot)
         : [];
 
     /// <summary>Why an ended study still has its snapshot; null if it has none, or has not ended.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Storage;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Records;
 
@@ -23,18 +24,15 @@ public sealed class ClockMonitor(string data, TimeProvider clock)
     /// <summary>The hub has confirmed a new date, or has contradicted the clock. Time to <see cref="Save"/>.</summary>
     public event Action? Changed;
 
-    /// <summary>The record as it was saved last. A missing or damaged file confirms nothing.</summary>
+    /// <summary>The record as it was saved last. A missing file confirms nothing.</summary>
     /// <param name="data">The node's data folder.</param>
+    /// <exception cref="FaultException">FA-3020: the file cannot be read.</exception>
     public static ClockRecord Read(string data)
     {
-        try
-        {
-            return JsonSerializer.Deserialize<ClockRecord>(File.ReadAllBytes(Path.Combine(data, FileName))) ?? new();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            return new ClockRecord();
-        }
+        var saved = StoredRecord.Read(
+            Path.Combine(data, FileName), file => JsonSerializer.Deserialize<ClockRecord>(File.ReadAllBytes(file)),
+            "The node then deletes no snapshot until the hub has confirmed its clock again.");
+        return saved ?? new ClockRecord();
     }
 
     /// <summary>Compares the node's clock with the hub's time. Writes nothing.</summary>
@@ -60,7 +58,7 @@ public sealed class ClockMonitor(string data, TimeProvider clock)
             _record = _record.Run(clock.GetUtcNow(), clock.GetElapsedTime(_savedAt, timestamp));
             _savedAt = timestamp;
             var bytes = JsonSerializer.SerializeToUtf8Bytes(_record);
-            PrivateFile.WriteAllBytes(Path.Combine(data, FileName), bytes, isFlushed: false);
+            PrivateFile.WriteAllBytes(Path.Combine(data, FileName), bytes, isFlushed: true);
         }
     }
 }

@@ -41,7 +41,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
         if (!File.Exists(path))
             return null;
         using var reader = new BinaryReader(File.OpenRead(path));
-        return ReadParts(reader);
+        return ReadParts(reader) ?? throw JobStoreReader.CreateUnreadableException(job, file);
     });
 
     public void Write(string job, JobFileKind file, ImmutableArray<ReadOnlyMemory<byte>> parts)
@@ -83,7 +83,8 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
                 return null;
             parts.Add(reader.ReadBytes(length));
         }
-        return stream.Position == stream.Length ? parts : null;
+        var isWhole = parts.Count > 0 && stream.Position == stream.Length;
+        return isWhole ? parts : null;
     }
 
     private bool Replace(string path, ImmutableArray<ReadOnlyMemory<byte>> parts)

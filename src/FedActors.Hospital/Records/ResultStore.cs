@@ -1,8 +1,8 @@
 using System.Text;
-using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hospital.Records;
@@ -37,21 +37,16 @@ public sealed class ResultStore(string data)
 
     public bool Holds(string job) => File.Exists(Locate(job));
 
-    /// <summary>Null if the job has no result here, or if the file cannot be read.</summary>
-    public JobResult? Find(string job)
-    {
-        try
-        {
-            return JobResult.Parse(File.ReadAllBytes(Locate(job)));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            return null;
-        }
-    }
+    /// <summary>Null if the job has no result here.</summary>
+    /// <exception cref="FaultException">FA-3020: the file cannot be read.</exception>
+    public JobResult? Find(string job) =>
+        StoredRecord.Read(Locate(job), Read, "The job's researcher can export the result again for you.");
 
     /// <summary>The path of the result.</summary>
     public string Locate(string job) => Path.Combine(_folder, $"{job}.json");
+
+    private static JobResult? Read(string file) =>
+        JobResult.Parse(File.ReadAllBytes(file)) is { Job: not null } result ? result : null;
 
     private string NameFailure(string job) => Path.Combine(_folder, $"{job}.txt");
 }

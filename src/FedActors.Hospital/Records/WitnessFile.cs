@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Infrastructure.Storage;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Hospital.Records;
@@ -9,27 +10,20 @@ namespace FedActors.Hospital.Records;
 /// Stores the other hospitals' record heads in a hospital's data folder. They are kept out of the journal because a
 /// failed journal write stops the agent, and an update from a partner must not be able to stop this hospital.
 /// </summary>
-/// <param name="warn">Gets a sentence when the file can no longer be used.</param>
+/// <param name="warn">Gets a sentence when the file can no longer be written.</param>
 public sealed class WitnessFile(string data, Action<string> warn)
 {
     private readonly string _path = Path.Combine(data, "witnessed-heads.json");
     private bool _hasFailed;
 
-    /// <summary>Empty if the file is missing or damaged. The hub then shows the heads again.</summary>
+    /// <summary>Empty if the file is missing.</summary>
+    /// <exception cref="FaultException">FA-3020: the file cannot be read.</exception>
     public ImmutableArray<RecordHead> Read()
     {
-        try
-        {
-            if (!File.Exists(_path))
-                return [];
-            var heads = JsonSerializer.Deserialize<RecordHead?[]>(File.ReadAllBytes(_path), StudyJson.Options);
-            return [.. (heads ?? []).OfType<RecordHead>()];
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            warn($"The file {_path} cannot be read, so this node has forgotten the other hospitals' heads.");
-            return [];
-        }
+        var heads = StoredRecord.Read(
+            _path, file => JsonSerializer.Deserialize<RecordHead?[]>(File.ReadAllBytes(file), StudyJson.Options),
+            "Until the hub shows the other hospitals' heads again, this node cannot notice their rollbacks.");
+        return [.. (heads ?? []).OfType<RecordHead>()];
     }
 
     /// <summary>False if the file cannot be written.</summary>

@@ -35,7 +35,7 @@ public sealed record AggregationContext(
 
     /// <summary>What the hub may know of a file that cannot be used. Only the hospital's log names the file.</summary>
     public static RoundRefusal DescribeStorage(FaultNumber number) => RoundRefusal.Of(DropReason.StateNotKept, number,
-        "The hospital cannot write its records, so it releases nothing. Ask its data officer.");
+        "The hospital cannot use its records, so it releases nothing. Ask its data officer.");
 
     /// <summary>The study's people who are members now. An approved study has no key that the officer has not seen.
     /// </summary>
@@ -56,13 +56,24 @@ public sealed record AggregationContext(
         }
         catch (FaultException e)
         {
-            Effects.Error("{Hospital} cannot release anything for job {Job}: {Fault}", Hospital, JobName, e.Faults[0]);
-            throw new RoundRefusedException(DescribeStorage(e.Faults[0].Number));
+            throw RefuseStorage(e);
         }
+    }
+
+    /// <summary>Logs why the disk cannot be used. The hub learns only the error's number.</summary>
+    public RoundRefusedException RefuseStorage(FaultException failure)
+    {
+        var fault = failure.Faults[0];
+        Effects.Error("{Hospital} cannot release anything for job {Job}: {Fault}", Hospital, JobName, fault);
+        return new RoundRefusedException(DescribeStorage(fault.Number));
     }
 
     /// <inheritdoc cref="IJobStore.Read"/>
     public IReadOnlyList<byte[]>? Read(string job, JobFileKind file) => UseDisk(() => Site.Store.Read(job, file));
+
+    /// <inheritdoc cref="JobStoreReader.Read"/>
+    public T? Read<T>(string job, JobFileKind file, Func<IReadOnlyList<byte[]>, T?> parse) where T : class =>
+        UseDisk(() => Site.Store.Read(job, file, parse));
 
     /// <inheritdoc cref="IJobStore.Write"/>
     public void Write(string job, JobFileKind file, params ImmutableArray<ReadOnlyMemory<byte>> parts) => UseDisk(() =>

@@ -16,14 +16,8 @@ internal sealed record CachedVector(int Round, Digest Plan, byte[] Vector)
     public bool IsStored { get; private init; }
 
     /// <summary>Null if the job has no file.</summary>
-    public static CachedVector? Read(AggregationContext context)
-    {
-        if (context.Read(
-            context.JobName, JobFileKind.Vector) is not [{ Length: sizeof(int) + Digest.Size } header, var vector])
-            return null;
-        var round = BinaryPrimitives.ReadInt32LittleEndian(header);
-        return new CachedVector(round, new Digest(header.AsSpan(sizeof(int))), vector) { IsStored = true };
-    }
+    public static CachedVector? Read(AggregationContext context) =>
+        context.Read(context.JobName, JobFileKind.Vector, Parse);
 
     /// <summary>Returns when the vector is on the disk.</summary>
     public CachedVector Store(AggregationContext context)
@@ -38,4 +32,12 @@ internal sealed record CachedVector(int Round, Digest Plan, byte[] Vector)
     }
 
     public override string ToString() => "kept vector";
+
+    private static CachedVector? Parse(IReadOnlyList<byte[]> parts)
+    {
+        if (parts is not [{ Length: sizeof(int) + Digest.Size } header, var vector])
+            return null;
+        var round = BinaryPrimitives.ReadInt32LittleEndian(header);
+        return new CachedVector(round, new Digest(header.AsSpan(sizeof(int))), vector) { IsStored = true };
+    }
 }

@@ -239,14 +239,17 @@ internal sealed class SecureAggregationClient : ISumProtection
             context.Effects.Write(new LedgerHeadsSeen(newHeads));
     }
 
-    private JobKeys LoadKeys(AggregationContext context)
+    private JobKeys LoadKeys(AggregationContext context) =>
+        context.Read(context.JobName, JobFileKind.Keys, ImportKeys) ?? new JobKeys();
+
+    private JobKeys? ImportKeys(IReadOnlyList<byte[]> parts)
     {
+        if (parts is not [var secret, var json] || OutcomeJson.Read<HospitalId[]>(json) is not { } nonReviewing)
+            return null;
         var keys = new JobKeys();
-        if (context.Read(context.JobName, JobFileKind.Keys) is not [var secret, var nonReviewingJson])
-            return keys;
         keys.Import(secret);
         CryptographicOperations.ZeroMemory(secret);
-        _nonReviewingHospitals = [.. OutcomeJson.Read<HospitalId[]>(nonReviewingJson) ?? []];
+        _nonReviewingHospitals = [.. nonReviewing];
         return keys;
     }
 

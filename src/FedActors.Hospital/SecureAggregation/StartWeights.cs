@@ -95,8 +95,17 @@ internal sealed class StartWeights(long nominalPatients, AggregationContext cont
         }
     }
 
-    private JobHistory? Load(AnalysisRun run) =>
-        context.Read(context.JobName, JobFileKind.State) is { } parts
-            ? JobHistory.Read(run, parts, context.StudyHospitals.Length)
-            : null;
+    private JobHistory? Load(AnalysisRun run)
+    {
+        if (context.Read(context.JobName, JobFileKind.State) is not { } parts)
+            return null;
+        try
+        {
+            return JobHistory.Read(run, parts, context.StudyHospitals.Length);
+        }
+        catch (InvalidDataException)
+        {
+            throw context.RefuseStorage(JobStoreReader.CreateUnreadableException(context.JobName, JobFileKind.State));
+        }
+    }
 }

@@ -32,7 +32,7 @@ internal sealed record StoredResult(Digest Job, byte[] Outcome, ImmutableArray<b
 
     /// <summary>Null if the hospital has no result of this job.</summary>
     internal static StoredResult? Read(string job, AggregationContext context) =>
-        context.Read(job, JobFileKind.Result) is [var bytes] ? OutcomeJson.Read<StoredResult>(bytes) : null;
+        context.Read(job, JobFileKind.Result, Parse);
 
     /// <summary>The result without this hospital's key and rule, as another hospital may have it.</summary>
     internal StoredResult ToImport() =>
@@ -42,4 +42,11 @@ internal sealed record StoredResult(Digest Job, byte[] Outcome, ImmutableArray<b
         context.Write(job, JobFileKind.Result, OutcomeJson.Write(this));
 
     public override string ToString() => "kept result";
+
+    private static StoredResult? Parse(IReadOnlyList<byte[]> parts)
+    {
+        if (parts is not [var bytes] || OutcomeJson.Read<StoredResult>(bytes) is not { } stored)
+            return null;
+        return JobOutcome.Parse(stored.Outcome) is null ? null : stored;
+    }
 }

@@ -43,7 +43,7 @@ public interface IJobStore
     /// <summary>The jobs that have a file.</summary>
     ImmutableArray<string> ListJobs();
 
-    /// <summary>Null if the file is missing or damaged.</summary>
+    /// <summary>Null if the file is missing. A damaged file is a fault.</summary>
     /// <param name="job">The full name of an approved job, so it is a plain name.</param>
     IReadOnlyList<byte[]>? Read(string job, JobFileKind file);
 

@@ -160,9 +160,12 @@ public sealed class IncidentRecorder(
     private ImmutableArray<ReadOnlyMemory<byte>> EncodeMarker(RoundId id) =>
         [BitConverter.GetBytes(Now.UtcTicks), BitConverter.GetBytes(id.Round)];
 
-    private StudyEvent.ReadingFailed? ReadMarker(string job)
+    private StudyEvent.ReadingFailed? ReadMarker(string job) =>
+        store.Read(job, JobFileKind.Reading, parts => DecodeMarker(job, parts));
+
+    private static StudyEvent.ReadingFailed? DecodeMarker(string job, IReadOnlyList<byte[]> parts)
     {
-        if (store.Read(job, JobFileKind.Reading) is not [{ Length: sizeof(long) } ticks, { Length: sizeof(int) } round])
+        if (parts is not [{ Length: sizeof(long) } ticks, { Length: sizeof(int) } round])
             return null;
         var began = new DateTimeOffset(BitConverter.ToInt64(ticks), TimeSpan.Zero);
         return new StudyEvent.ReadingFailed(

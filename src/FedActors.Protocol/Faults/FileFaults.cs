@@ -22,4 +22,12 @@ public static class FileFaults
     /// <remedy>Restore <c>state.db</c> from a backup, or start over with <c>--fresh</c>. Also check the disk for
     /// errors.</remedy>
     public static readonly FaultNumber BlobDamaged = new(3005, ExitCode.VerificationFailed);
+
+    /// <summary>A file in a hospital's data folder exists but cannot be read, such as a job's state, a stored result,
+    /// a finding or an officer's mark. The node neither ignores nor overwrites it, so whatever needs the record waits
+    /// or fails.</summary>
+    /// <remedy>Make sure that the node's user owns the file, and that the node has not been downgraded. If the file is
+    /// damaged, replace it with an intact copy or move it out of its folder. The message says what moving it
+    /// costs.</remedy>
+    public static readonly FaultNumber RecordUnreadable = new(3020, ExitCode.Failed);
 }

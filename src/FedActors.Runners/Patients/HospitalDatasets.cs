@@ -181,8 +181,22 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
     private ModelPatients WithFindingHandlers(ModelPatients patients, JobContext job, Digest snapshot) => patients with
     {
         OnFinding = finding => StoreFinding(job, snapshot, finding),
-        IsChecked = finding => snapshots.Findings.IsChecked(snapshot, finding),
+        IsChecked = finding => IsChecked(job, snapshot, finding),
     };
+
+    // Only a hospital with a finding reads a mark, so an unreadable one must not end the round. The result still warns.
+    private bool IsChecked(JobContext job, Digest snapshot, LocalFinding finding)
+    {
+        try
+        {
+            return snapshots.Findings.IsChecked(snapshot, finding);
+        }
+        catch (FaultException e)
+        {
+            log($"Job {job.Name} cannot tell whether a data officer has checked a finding. {e.Faults[0]}");
+            return false;
+        }
+    }
 
     // Only a hospital with a finding writes a file. So a write failure must have no effect that the hub can observe.
     private void StoreFinding(JobContext job, Digest snapshot, LocalFinding finding)
@@ -191,6 +205,10 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         {
             if (snapshots.Findings.Keep(snapshot, job.Name, finding))
                 log($"Job {job.Name} found a difference in this hospital's data: {finding.Text} See the console.");
+        }
+        catch (FaultException e)
+        {
+            log($"Job {job.Name}: {finding.Text} The details could not be saved. {e.Faults[0]}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -205,6 +223,10 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         {
             var model = $"{weights.As(job.Metadata.Layout).ParametersHash}";
             snapshots.SaveEvaluation(job.Context.Name, LocalEvaluation.Compute(model, predictions, isHeldOut));
+        }
+        catch (FaultException e) when (e.Faults[0].Number == FileFaults.RecordUnreadable)
+        {
+            log($"Could not save the metrics of {job} for this hospital's own patients. {e.Faults[0]}");
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

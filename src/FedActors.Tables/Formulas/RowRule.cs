@@ -6,4 +6,7 @@ public sealed record RowRule(string Reason, Expression Keeps, bool Warns = false
 {
     /// <summary>Ends the warning.</summary>
     public string Advice { get; init; } = "";
+
+    /// <summary>The job's setting whose values the rule checks; empty if there is none.</summary>
+    public string Setting { get; init; } = "";
 }

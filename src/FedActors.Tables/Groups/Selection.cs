@@ -255,8 +255,10 @@ public sealed class Selection
     public void LeaveOutWrongValues()
     {
         foreach (var rule in _valueRules)
-            _rowRules.Add(
-                new(rule.Fault.What, rule.IsViolated.ToCondition(isWrong => isWrong == 0)) { Advice = rule.Fault.Fix });
+        {
+            var keeps = rule.IsViolated.ToCondition(isWrong => isWrong == 0);
+            _rowRules.Add(new(rule.Fault.What, keeps) { Advice = rule.Fault.Fix, Setting = rule.Fault.Where });
+        }
     }
 
     /// <exception cref="FaultException">FA-4100: the job has too many groups.</exception>

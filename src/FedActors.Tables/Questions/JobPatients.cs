@@ -102,13 +102,19 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
     // One broken rule is enough. More lines would take a time that depends on the patients.
     private void TellHospital(QueryTable table, int maxRows)
     {
+        var limit = $"{maxRows} row{(maxRows == 1 ? "" : "s")}";
         if (table.HasExtraRows)
             OnFinding(new LocalFinding(
-                $"Some patients have more than {maxRows} row{(maxRows == 1 ? "" : "s")}, so they contribute nothing.",
-                "The researcher can select one row per patient with job.where, or raise "
-                + "job.privacy.rows-per-patient."));
+                $"Some patients have more than {limit}, so they contribute nothing.",
+                "The researcher can select one row per patient with job.where, or raise job.privacy.rows-per-patient.")
+            {
+                Key = $"Some-patients-have-more-than-{limit},-so-they-contribute-nothing.",
+            });
         if (table.BrokenRules.Find(rule => rule is { Warns: false, Advice.Length: > 0 }) is { } broken)
-            OnFinding(new LocalFinding($"{broken.Reason} These rows contribute nothing.", broken.Advice));
+            OnFinding(new LocalFinding($"{broken.Reason} These rows contribute nothing.", broken.Advice)
+            {
+                Key = $"wrong-values-of-{broken.Setting}",
+            });
     }
 }
 

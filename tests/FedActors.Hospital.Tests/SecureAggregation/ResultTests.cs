@@ -243,6 +243,23 @@ public sealed class ResultTests : IDisposable
         _hub.Ask<Released>(Ids[0], wanted);
     }
 
+    [Test]
+    public void An_unreadable_file_stops_its_job_and_is_not_overwritten(
+        [Values(JobFileKind.Result, JobFileKind.State)] JobFileKind file)
+    {
+        _hub.RunRounds(1);
+        var store = _hub[0].Site.Store;
+        store.Write(_hub.Next.Job, file, ["{}"u8.ToArray()]);
+        _hub[0].Restart();
+
+        _hub.BeginGeneration(Ids);
+        var answer = _hub.Ask<Declined>(Ids[0], _hub.MakeOffer(isGuarded: true));
+
+        Assert.That(_hub[0].Log.SelectMany(line => line.Values).OfType<Fault>().Select(fault => fault.Number),
+            Does.Contain(FileFaults.RecordUnreadable), $"{answer}");
+        Assert.That(store.Read(_hub.Next.Job, file)!.Single(), Is.EqualTo("{}"u8.ToArray()));
+    }
+
     private SealedResult Propose(HospitalId? by = null) =>
         _hub.Ask<ResultProposed>(by ?? Ids[0], new ResultRequested(_hub.Next, _hub.Generation!.Generation)).Result;
 
