@@ -86,23 +86,23 @@ public sealed class JobHistory
             Revision = revision ?? run.Limits.Revision,
         };
 
-    /// <summary>The <see cref="Revision"/> of what <see cref="Write"/> wrote; null if the parts are damaged.</summary>
-    public static int? ReadRevision(AnalysisRun run, IReadOnlyList<byte[]> parts) =>
-        parts is [var header, ..] ? OutcomeJson.Read<Stored>(header)?.GetRevision(run) : null;
-
-    /// <summary>Reads <see cref="Write"/>. Null if the parts are damaged, or belong to another job.</summary>
-    public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members)
+    /// <summary>Reads <see cref="Write"/>. Null if the parts belong to another job or revision.</summary>
+    /// <param name="revision">As <see cref="Revision"/>; null for this program's.</param>
+    /// <exception cref="InvalidDataException">The parts are damaged.</exception>
+    public static JobHistory? Read(AnalysisRun run, IReadOnlyList<byte[]> parts, int members, int? revision = null)
     {
         if (parts is not [var header, var stateParts, var weights, var keptModel]
             || OutcomeJson.Read<Stored>(header) is not { } stored)
+            throw new InvalidDataException();
+        if (stored.Run != run.Hash || stored.GetRevision(run) != (revision ?? run.Limits.Revision))
             return null;
         var state = new AnalysisState(StateParts.Parse(stateParts), ReadModel(weights))
         {
             Kept = ReadModel(keptModel),
             Sums = stored.Rounds.Length,
         };
-        if (stored.Run != run.Hash || stored.State != state.Hash || state.Parts.KeptModel != state.Kept.Hash)
-            return null;
+        if (stored.State != state.Hash || state.Parts.KeptModel != state.Kept.Hash)
+            throw new InvalidDataException();
         var hasTrained = stored.Rounds.Any(round => round.Iteration > 0);
         return new JobHistory(run, state, [.. stored.Rounds], stored.Link)
         {

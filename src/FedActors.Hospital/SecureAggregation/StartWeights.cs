@@ -99,10 +99,17 @@ internal sealed class StartWeights(long nominalPatients, int? revision, Aggregat
     private int GetRevision(AnalysisRun run) =>
         revision == context.Authorization.Revision ? run.Limits.Revision : revision ?? run.Context.Settings.Revision;
 
-    // A job that starts again after an update ignores the state of its interrupted run.
-    private JobHistory? Load(AnalysisRun run) =>
-        context.Read(context.JobName, JobFileKind.State) is { } parts
-        && JobHistory.ReadRevision(run, parts) == GetRevision(run)
-            ? JobHistory.Read(run, parts, context.StudyHospitals.Length)
-            : null;
+    private JobHistory? Load(AnalysisRun run)
+    {
+        if (context.Read(context.JobName, JobFileKind.State) is not { } parts)
+            return null;
+        try
+        {
+            return JobHistory.Read(run, parts, context.StudyHospitals.Length, GetRevision(run));
+        }
+        catch (InvalidDataException)
+        {
+            throw context.RefuseStorage(JobStoreReader.CreateUnreadableException(context.JobName, JobFileKind.State));
+        }
+    }
 }
