@@ -32,8 +32,8 @@ public static class InfrastructureFaults
     /// <remedy>Enter a host name or IPv4 address, with or without a port as the message indicates.</remedy>
     public static readonly FaultNumber AddressMalformed = new(1085, ExitCode.BadInput);
 
-    /// <summary>The journal of this node or simulation was written in a different format by an older or newer version
-    /// of FedActors. Journals cannot be converted, so it is left untouched and the node or simulation does not
+    /// <summary>The journal of this node or simulation was written by a version of FedActors before 4.0, or by a newer
+    /// one. This version cannot convert it, so it is left untouched and the node or simulation does not
     /// start.</summary>
     /// <remedy>To continue, export or audit its jobs, use the version that wrote the journal. To use this version for a
     /// simulation, choose another <c>--out</c> or delete the earlier run with <c>--fresh</c>. A hub needs an empty data

@@ -31,15 +31,15 @@ public sealed class PostgresDatabase : StateDatabase
     // The library's name for every server from version 15 on.
     protected override string Provider => "PostgreSQL.15";
 
+    /// <param name="mayMigrate">Only a node migrates its database. A check leaves an older format as it is.</param>
     /// <exception cref="FaultException">FA-7130 to FA-7137: the database cannot be reached or used, or is not safe for
     /// a journal. FA-3009: it has another format.</exception>
-    public static StateDatabase Open(PostgresOptions options)
+    public static StateDatabase Open(PostgresOptions options, bool mayMigrate = false)
     {
         var database = new PostgresDatabase(BuildConnectionString(options));
         try
         {
-            using (var reader = database.CreateConnection())
-                JournalFormat.RequireCompatible(reader, ListTablesSql, $"{options.Place}.database");
+            var format = JournalFormat.RequireCompatible(database.ReadFormat(), $"{options.Place}.database");
             using var connection = database.Connect();
             using var command =
                 connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
@@ -49,6 +49,8 @@ public sealed class PostgresDatabase : StateDatabase
                         + "could lose committed data.",
                     "host",
                     "Turn both settings on in postgresql.conf.");
+            if (mayMigrate && format == JournalMigration.OldFormat)
+                Migrate(connection);
             return database;
         }
         catch (PostgresException e)
@@ -59,6 +61,35 @@ public sealed class PostgresDatabase : StateDatabase
         {
             throw TranslateConnectionError(options, e);
         }
+    }
+
+    private long? ReadFormat()
+    {
+        using var connection = CreateConnection();
+        connection.Open();
+        return JournalFormat.ReadVersion(connection, ListTablesSql);
+    }
+
+    // One transaction copies and changes the tables. If several nodes start together, the others wait for its lock.
+    private static void Migrate(DbConnection connection)
+    {
+        using var transaction = connection.BeginTransaction();
+        ExecuteWithoutTimeout(connection, $"LOCK TABLE {JournalFormat.Table} IN EXCLUSIVE MODE");
+        if (JournalFormat.ReadVersion(connection, ListTablesSql) != JournalMigration.OldFormat)
+            return;
+        var tables = JournalFormat.ReadNames(connection, ListTablesSql);
+        connection.Execute($"CREATE SCHEMA {JournalMigration.CopySchema}");
+        foreach (var table in tables.Select(new NpgsqlCommandBuilder().QuoteIdentifier))
+            ExecuteWithoutTimeout(connection, $"CREATE TABLE {JournalMigration.CopySchema}.{table} AS TABLE {table}");
+        JournalMigration.Apply(connection, tables);
+        transaction.Commit();
+    }
+
+    private static void ExecuteWithoutTimeout(DbConnection connection, string sql)
+    {
+        using var command = connection.Command(sql);
+        command.CommandTimeout = 0;
+        command.ExecuteNonQuery();
     }
 
     private static FaultException TranslateServerError(PostgresOptions options, PostgresException e) =>

@@ -50,7 +50,10 @@ public static class ProtocolRecords
         Message<AttemptClosed>("attempt-closed/1", "Id"),
         Message<JobClosed>("job-closed/1", "Id", "IsFinal", "IsPause", "Submission"),
         Part<RoundOffer>(
-            "Id", "Generation", "KeyId", "Serial", "IsGuarded", "Participants", "Invited", "Draw", "EndsStage"),
+            "Id", "Generation", "KeyId", "Serial", "IsGuarded", "Participants", "Invited", "Draw", "EndsStage") with
+        {
+            AddedFlags = ["EndsStage"],
+        },
         Part<SealedSum>("Offer", "Contributions", "Vector"),
         Part<Contribution>("Hospital", "Nonce", "Note"),
         Part<SealedVector>("WordBits", "Tag", "Words"),

@@ -25,6 +25,7 @@ public sealed class RecordCodec
     private readonly ConstructorInfo _constructor;
     private readonly Field[] _arguments;
     private readonly Field[] _otherFields;
+    private readonly Field[] _addedFlags;
 
     /// <param name="partOf">The codec of a record within this one.</param>
     /// <exception cref="InvalidOperationException">A property has no field number, or a name is not a
@@ -39,6 +40,7 @@ public sealed class RecordCodec
         var stored = Type.GetProperties()
             .Where(property => property.CanWrite && property.GetMethod!.GetBaseDefinition() == property.GetMethod);
         _otherFields = [.. stored.Select(property => FindField(property.Name)).Except(_arguments)];
+        _addedFlags = [.. line.AddedFlags.Select(FindField)];
     }
 
     public Type Type { get; }
@@ -76,6 +78,8 @@ public sealed class RecordCodec
     public object Read(CodedInputStream input)
     {
         var values = new object?[_fields.Length];
+        foreach (var flag in _addedFlags)
+            values[flag.Number - 1] = false;
         while (input.ReadTag() is not 0 and var tag)
         {
             var number = WireFormat.GetTagFieldNumber(tag);

@@ -64,5 +64,9 @@ public sealed class RecordSchema
     {
         /// <summary>The type that a reader creates. An abstract record names one of its kinds here.</summary>
         public Type ReadAs { get; init; } = Type;
+
+        /// <summary>Boolean properties that are always written, but that older stored records lack. They read as false.
+        /// </summary>
+        public string[] AddedFlags { get; init; } = [];
     }
 }

@@ -27,7 +27,7 @@ public class SqliteDatabase : StateDatabase
     /// <summary>A new database that lives as long as one of its connections is open.</summary>
     public static SqliteDatabase InSharedMemory() => new($"Data Source={Guid.NewGuid()};Mode=Memory;Cache=Shared");
 
-    /// <summary>Opens or creates the SQLite file in WAL mode. Call this before any actor needs it.</summary>
+    /// <summary>Opens, migrates or creates the SQLite file in WAL mode. Call this before any actor needs it.</summary>
     /// <exception cref="FaultException">The file cannot be opened or written, or has another format.</exception>
     public static SqliteDatabase Open(string path)
     {
@@ -41,7 +41,8 @@ public class SqliteDatabase : StateDatabase
         }
         try
         {
-            JournalFormat.RequireCompatibleFile(path);
+            if (JournalFormat.RequireCompatibleFile(path) == JournalMigration.OldFormat)
+                database.Migrate(path + JournalMigration.CopySuffix);
             PrivateFile.EnsureFile(path);
             if (new FileInfo(path).Length == 0)
                 database.AllowShrinking();
@@ -74,6 +75,26 @@ public class SqliteDatabase : StateDatabase
         connection.Execute("PRAGMA auto_vacuum = FULL; PRAGMA auto_vacuum = INCREMENTAL");
         // The write-ahead log is as long as the longest write. The checkpoint must wait for a write of the journal.
         connection.Execute("PRAGMA busy_timeout = 5000; PRAGMA wal_checkpoint(TRUNCATE); PRAGMA busy_timeout = 0");
+    }
+
+    // The format changes last. After a crash at any earlier point, the next start begins again with an unchanged file.
+    private void Migrate(string copy)
+    {
+        using var connection = CreateConnection();
+        connection.Open();
+        var part = $"{copy}.part";
+        File.Delete(part);
+        File.Delete($"{part}-journal");
+        PrivateFile.EnsureFile(part);
+        connection.Execute("VACUUM INTO $part", ("$part", part));
+        using (var written = File.OpenWrite(part))
+            written.Flush(flushToDisk: true);
+        File.Move(part, copy, overwrite: true);
+        FolderFlush.FlushParent(copy);
+
+        using var transaction = connection.BeginTransaction();
+        JournalMigration.Apply(connection, JournalFormat.ReadNames(connection, JournalFormat.ListSqliteTables));
+        transaction.Commit();
     }
 
     // SQLite accepts this setting only before a file has its first table.

@@ -44,7 +44,7 @@ public abstract class StateDatabase(string connectionString)
     public static StateDatabase Open(StorageOptions options, string folder)
     {
         if (options.Postgresql is { } server)
-            return PostgresDatabase.Open(server);
+            return PostgresDatabase.Open(server, mayMigrate: true);
         return SqliteDatabase.Open(Path.Combine(folder, "state.db"));
     }
 
