@@ -48,7 +48,9 @@ internal static class BackupCipher
         var header = new byte[Preamble.Length + SaltBytes];
         encrypted.ReadAtLeast(header, header.Length, throwOnEndOfStream: false);
         if (!header.AsSpan().StartsWith(Preamble))
-            throw Refuse("This is not a FedActors 4 backup, or its beginning is damaged.", where);
+            throw new FaultException(new Fault(NodeFaults.BackupUnreadable,
+                "This is not a backup of FedActors 4.0 or later, or its beginning is damaged. Nothing was changed.",
+                where, "Try another copy of the file. Restore an older backup with the version that took it."));
         using var cipher = CreateCipher(passphrase, header[Preamble.Length..]);
         var piece = new byte[PieceBytes + TagBytes];
         for (long number = 0, length = piece.Length; length == piece.Length; number++)

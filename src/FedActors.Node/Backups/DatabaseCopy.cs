@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Globalization;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
@@ -20,7 +21,8 @@ internal static class DatabaseCopy
     {
         if (node.Storage.Postgresql is { } server)
         {
-            Run("pg_dump", server, "--format=custom", "--compress=0", $"--file={copy}");
+            Run("pg_dump", server, "--format=custom", "--compress=0", $"--file={copy}",
+                $"--exclude-schema={JournalMigration.CopySchema}");
             return;
         }
         var file = Path.Combine(node.Data, FileName);
@@ -38,10 +40,25 @@ internal static class DatabaseCopy
     public static void Load(string copy, PostgresOptions server) =>
         Run("pg_restore", server, "--single-transaction", "--no-owner", "--no-privileges", "--dbname=", copy);
 
+    /// <summary>The journal format of a copy; null if the node had no journal. It needs no server.</summary>
+    /// <exception cref="IOException">PostgreSQL's program is missing, or cannot read the copy.</exception>
+    /// <exception cref="SqliteException">The copy cannot be read.</exception>
+    public static long? ReadFormat(string copy, StorageProvider storage)
+    {
+        if (storage != StorageProvider.Postgresql)
+            return JournalFormat.ReadFileVersion(copy);
+        var script = $"{copy}.sql";
+        Run(new ProcessStartInfo(
+            "pg_restore", ["--data-only", $"--table={JournalFormat.Table}", $"--file={script}", copy]));
+        // The table's only row follows its COPY statement.
+        var rows = File.ReadLines(script).SkipWhile(line => !line.StartsWith("COPY ", StringComparison.Ordinal));
+        return long.TryParse(rows.ElementAtOrDefault(1), CultureInfo.InvariantCulture, out var format) ? format : null;
+    }
+
     // The login travels in the environment, because every user can read a command line.
     private static void Run(string program, PostgresOptions server, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, ["--no-password", .. arguments]) { RedirectStandardError = true };
+        var start = new ProcessStartInfo(program, ["--no-password", .. arguments]);
         start.Environment["PGHOST"] = string.Join(',', server.ListServers().Select(one => one.Host));
         start.Environment["PGPORT"] = string.Join(',', server.ListServers().Select(one => one.Port));
         // A standby may lack the newest commits.
@@ -53,6 +70,12 @@ internal static class DatabaseCopy
             start.Environment["PGPASSWORD"] = PrivateFile.ReadPassword(server.PasswordFile);
         if (server.RootCertificate.Length > 0)
             start.Environment["PGSSLROOTCERT"] = server.RootCertificate;
+        Run(start);
+    }
+
+    private static void Run(ProcessStartInfo start)
+    {
+        start.RedirectStandardError = true;
         try
         {
             using var process = Process.Start(start)!;
@@ -64,7 +87,8 @@ internal static class DatabaseCopy
         }
         catch (Win32Exception)
         {
-            throw new IOException($"The program {program} is not on the PATH. Install PostgreSQL's client programs.");
+            throw new IOException(
+                $"The program {start.FileName} is not on the PATH. Install PostgreSQL's client programs.");
         }
     }
 }

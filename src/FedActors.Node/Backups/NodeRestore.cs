@@ -28,6 +28,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     [
         "studies", "releases.jsonl", "releases.head", "results", JobFolder.Name, "holdout-key", "patients.json",
         DatabaseFileName, $"{DatabaseFileName}-wal", $"{DatabaseFileName}-shm",
+        DatabaseFileName + JournalMigration.CopySuffix,
     ];
 
     private readonly List<string> _notes = [];
@@ -40,8 +41,8 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
     /// <summary>Whether the database on the server has survived, and stays as it is.</summary>
     public bool KeepsDatabase { get; init; }
 
-    /// <exception cref="FaultException">FA-8401: the backup is damaged. FA-8402: it does not belong here. After these,
-    /// no file has changed. FA-8403: the restore was interrupted.</exception>
+    /// <exception cref="FaultException">FA-8401: the backup is damaged, or this version cannot open it. FA-8402: it
+    /// does not belong here. After these, no file has changed. FA-8403: the restore was interrupted.</exception>
     public RestoreReport Run(string file, string passphrase)
     {
         if (!File.Exists(file))
@@ -51,6 +52,7 @@ public sealed class NodeRestore(string nodeFile, string person, TimeProvider clo
         {
             using var backup = new BackupFolder(ChooseWorkFolder());
             var manifest = backup.Open(file, passphrase);
+            BackupCheck.RequireReadable(backup, manifest, file, clock);
             var node = ReadNode(backup, manifest);
             PrivateFile.EnsureFolder(node.Data);
             using var folderLock = FolderLock.TryAcquire(node.Data)

@@ -50,8 +50,10 @@ internal static class NodeFaults
     /// [backup.md](../deploy/backup.md).</remedy>
     public static readonly FaultNumber BackupFailed = new(8400, ExitCode.Failed);
 
-    /// <summary>The backup is missing, damaged or truncated, or the passphrase is wrong. Nothing was changed.</summary>
-    /// <remedy>Check the passphrase, then try another copy of the file or an earlier backup.</remedy>
+    /// <summary>The backup is missing, damaged or truncated, the passphrase is wrong, or this version cannot open the
+    /// backup's content. Nothing was changed.</summary>
+    /// <remedy>Check the passphrase, then try another copy of the file or an earlier backup. If the message names
+    /// another version of FedActors, restore the backup with that version.</remedy>
     public static readonly FaultNumber BackupUnreadable = new(8401, ExitCode.VerificationFailed);
 
     /// <summary>The restore was refused because the node is running, already has state or a conflicting ledger, uses

@@ -26,7 +26,7 @@ public sealed class VersionOneTests
         var refused = Assert.Throws<FaultException>(
             () => restore.Run(Locate("hospital.backup"), "frozen formats of 1.0"))!;
 
-        Assert.That(refused.Faults.Single().What, Does.Contain("not a FedActors 4 backup"));
+        Assert.That(refused.Faults.Single().What, Does.Contain("not a backup of FedActors 4.0 or later"));
         folder.Delete(recursive: true);
     }
 
