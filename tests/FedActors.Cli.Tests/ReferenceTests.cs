@@ -81,7 +81,7 @@ public sealed partial class ReferenceTests
             File.WriteAllText(file, $"node {{ role = {role}, identity = identity }}\n{section}.{unknown} = 1\n");
             var faults = Assert.Throws<FaultException>(() => NodeFile.Read(file))!.Faults;
             var fix = faults.Single(fault => fault.What == $"'{unknown}' is not a known key.").Fix;
-            return fix["Known keys: ".Length..].TrimEnd('.').Split(", ");
+            return fix.Split("Known keys: ")[1].TrimEnd('.').Split(", ");
         }
         finally
         {

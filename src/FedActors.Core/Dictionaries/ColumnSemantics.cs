@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
@@ -23,6 +24,11 @@ public sealed record ColumnSemantics(
     [Caption("values")]
     ImmutableArray<string> Values)
 {
+    /// <summary>The image encoder that a job of version 4.0 signed for the column. It has no effect.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? Encoder { get; init; }
+
     /// <summary>The meaning that a dictionary gives to the column.</summary>
     public static ColumnSemantics Of(DeclaredColumn declared) =>
         new(declared.Name, EnumText.Of(declared.Type), declared.Unit, declared.Values);

@@ -317,7 +317,7 @@ public sealed class HoconReader : ISectionReader
                 ?? ReferenceConfig.PathTo(key, _path.Split('.')[0]);
             Report(InputFaults.UnknownKey, $"'{key}' is not a known key.",
                 key, nearest is null
-                    ? $"Known keys: {string.Join(", ", _requestedKeys)}."
+                    ? $"Remove the key. Known keys: {string.Join(", ", _requestedKeys)}."
                     : $"Did you mean '{nearest}'?");
         }
     }

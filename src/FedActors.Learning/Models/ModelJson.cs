@@ -32,6 +32,8 @@ internal static class ModelJson
     /// <summary>Adds the keys that only some models have.</summary>
     public static void WriteKeysOfKind(ModelPlan model, JsonObject file)
     {
+        if (model.Encoders is not null)
+            file["encoders"] = JsonNode.Parse(model.Encoders);
         if (model.Baseline is { } baseline)
             file["baseline"] = baseline.ToJson();
 
@@ -60,7 +62,11 @@ internal static class ModelJson
         {
             var design = DesignJson.Read(description["design"]);
             var model = ReadSettings(description).ToPlan().With(design);
-            return model with { Baseline = BaselineHazard.Read(description["baseline"]) };
+            return model with
+            {
+                Encoders = description["encoders"]?.ToJsonString(),
+                Baseline = BaselineHazard.Read(description["baseline"]),
+            };
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException or ArgumentException)
         {

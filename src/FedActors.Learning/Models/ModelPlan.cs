@@ -73,6 +73,9 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <summary>How the columns of the patients' table become inputs and target. <see cref="With"/> sets it.</summary>
     public ModelDesign Design { get; private init; } = ModelDesign.None;
 
+    /// <summary>The image encoders that a model of version 4.0 lists, as JSON. Its hash covers them.</summary>
+    internal string? Encoders { get; init; }
+
     public ElementType Element { get; init; } = ElementType.Float64;
 
     /// <summary>For a script: the file that starts. A model's description does not have it.</summary>

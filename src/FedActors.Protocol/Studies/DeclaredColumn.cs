@@ -25,6 +25,11 @@ public record DeclaredColumn(string Name, ColumnType Type)
 
     public string Unit { get; init; } = "";
 
+    /// <summary>The image encoder that a job of version 4.0 signed for the column. It has no effect.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? Encoder { get; init; }
+
     /// <summary>What the column means, for people.</summary>
     public string Label { get; init; } = "";
 
