@@ -13,10 +13,13 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 
-/// <summary>Simulates a job on a data frame of Python or R. The job's name covers the job, the patients and the version
-/// of FedActors. So a folder of that name holds this result, and no other.</summary>
+/// <summary>Simulates a job on a data frame of Python or R. The job's name covers the job, its analysis's revision and
+/// the patients. So a folder of that name holds this result, and is found again after an update.</summary>
 public static class SimulatedFrame
 {
+    // Existing folders have this text in the hash of their name, so it never changes.
+    private const string NamingVersion = "5.0.0";
+
     /// <summary>Runs the job, unless its folder holds the result already.</summary>
     /// <param name="simulate">Simulates one job.</param>
     /// <exception cref="FaultException">The job or its patients have faults, or a sum ends the job.</exception>
@@ -79,7 +82,7 @@ public static class SimulatedFrame
         var file = source.Rename(ContentBasedName.None).Open(study);
         var job = file.Read();
         using var content = new CanonicalWriter("FA/simulated/v1");
-        content.Text(SoftwareVersion.Text).Digest(job.Compile().Hash).Digest(frame.Hash());
+        content.Text(NamingVersion).Digest(job.Compile().Hash).Digest(frame.Hash());
         content.Text(file.ListDraftChanges().ToJsonString());
         if (file.Network is { } network)
             content.Digest(RunIdentity.HashFiles(network, frame.ToTable(), frame.ToSource().Folders));
