@@ -227,6 +227,15 @@ Task("Pictures").Does(() =>
         CopyFileToDirectory($"{taken}/{picture}", "docs/pictures");
 });
 
+// Has the release in --checkout=DIR (default: this one) write the federations in tests/frozen. See tests/README.md.
+Task("Freeze").Does(() =>
+{
+    var checkout = MakeAbsolute(Directory(Argument("checkout", ".")));
+    DotNetBuild($"{checkout}/src/FedActors.Cli", new DotNetBuildSettings { Configuration = "Release" });
+    if (StartProcess(torchPython, $"-B tests/frozen/freeze.py \"{checkout}\" {Argument("port", "")}") != 0)
+        throw new CakeException("The release could not be frozen.");
+});
+
 // Samples without their own data run only if --data=DIR names a folder with ist/.
 // The samples with images need PyTorch. Their READMEs give the commands.
 Task("Samples").IsDependentOn("Build").Does(() =>
