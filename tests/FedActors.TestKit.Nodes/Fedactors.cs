@@ -56,7 +56,8 @@ public static class Fedactors
         IReadOnlyDictionary<string, string> variables, string[] arguments) =>
         RunHere(TimeProvider.System, intercept: null, name => variables.GetValueOrDefault(name), arguments);
 
-    private static (int ExitCode, string Output, string Error) RunHere(
+    /// <inheritdoc cref="RunHere(string[])"/>
+    public static (int ExitCode, string Output, string Error) RunHere(
         TimeProvider clock, Func<HttpMessageHandler, HttpMessageHandler>? intercept, Func<string, string?> variable,
         string[] arguments)
     {
