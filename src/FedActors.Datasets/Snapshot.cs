@@ -107,6 +107,10 @@ public sealed class Snapshot
             || Enumerable.Range(0, Table.Rows).All(row => column.Text(row) == otherColumn.Text(row)));
     }
 
+    /// <summary>Whether each patient of the other snapshot is in this one too.</summary>
+    public bool HasAllPatientsOf(Snapshot other) =>
+        Table.PatientHashes!.Value.ToHashSet().IsSupersetOf(other.Table.PatientHashes!.Value);
+
     /// <summary>Whether both hold out the same rows. Without patient ids, a new column can change that.</summary>
     public bool HasSameHoldout(Snapshot other) =>
         HasSameHashes(other) && _defaultSplit.Test.Rows.Order().SequenceEqual(other._defaultSplit.Test.Rows.Order());

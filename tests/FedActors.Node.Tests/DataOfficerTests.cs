@@ -262,6 +262,51 @@ public sealed class DataOfficerTests : IDisposable
     }
 
     [Test]
+    public void The_node_renews_a_snapshot_for_an_opt_out_only_while_the_study_has_released_nothing(
+        [Values] bool hasBegun)
+    {
+        Officer.Decisions.Approve("trial");
+        if (hasBegun)
+            BeginJob("trial");
+        File.WriteAllText(In("opted-out.txt"), "p3\n");
+
+        var isApplied = new DataOfficer(Node, officer: "", _clock).OptOuts.TryApply("trial");
+
+        var review = Officer.Review("trial");
+        Assert.That(isApplied, Is.EqualTo(!hasBegun));
+        Assert.That(review.Study.Approval!.Patients, Is.EqualTo(hasBegun ? 100 : 99));
+        Assert.That(review.OptOutFault?.What, hasBegun ? Does.Contain("by difference") : Is.Null);
+        Assert.That((review.Study.Snapshot.Number, Snapshots.Length), Is.EqualTo((1, 1)));
+    }
+
+    [Test]
+    public void An_opt_out_of_someone_outside_the_snapshot_changes_nothing()
+    {
+        var snapshot = Officer.Decisions.Approve("trial").Study.Approval!.Snapshot;
+        BeginJob("trial");
+        WritePatients(130);
+        File.WriteAllText(In("opted-out.txt"), "p120\nstranger\n");
+
+        Assert.That(Officer.OptOuts.TryApply("trial"), Is.True);
+        Assert.That(Officer.Review("trial").OptOutFault, Is.Null);
+        Assert.That(Officer.Review("trial").Study.Approval!.Snapshot, Is.EqualTo(snapshot));
+    }
+
+    [Test]
+    public void Only_an_exact_study_leaves_the_renewal_to_the_officer_because_of_another_studys_exact_result()
+    {
+        Receive("exact", plan => plan with { Jobs = [Compile("exact", "table", "analysis = describe")] });
+        Receive("earlier");
+        foreach (var study in (string[])["trial", "exact", "earlier"])
+            Officer.Decisions.Approve(study);
+        BeginJob("earlier");
+        File.WriteAllText(In("opted-out.txt"), "p3\n");
+
+        Assert.That(Officer.OptOuts.TryApply("exact"), Is.False);
+        Assert.That(Officer.OptOuts.TryApply("trial"), Is.True);
+    }
+
+    [Test]
     public void A_renewal_keeps_the_snapshot_if_most_patients_are_gone()
     {
         Officer.Decisions.Approve("trial");
@@ -673,6 +718,14 @@ public sealed class DataOfficerTests : IDisposable
         var study = new SignedStudy(
             default, change?.Invoke(plan) ?? plan, plan.People[0], Unchecked);
         Add(new StudyEvent.StudyReceived(Now, study, hospitals[0]));
+    }
+
+    private void BeginJob(string name)
+    {
+        var study = new StudyLogFile(Node.Data).Read().FindStudy(name)!;
+        var job = PaperStudy.Wrap(Compile(name, "table", "analysis = describe"), study.Signed, study.Signed.Author);
+        Add(new StudyEvent.JobReceived(Now, $"{name}.table", job with { Signature = Unchecked }));
+        Add(new StudyEvent.JobBegun(Now, $"{name}.table", job.Compiled.Hash, study.Approval!.Snapshot));
     }
 
     private void Add(StudyEvent @event) => new StudyLogFile(Node.Data).Write(_ => @event);

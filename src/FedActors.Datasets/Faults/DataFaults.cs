@@ -98,9 +98,11 @@ public static class DataFaults
     /// <summary>The opt-out list in <c>node.hospital.opted-out</c> cannot be applied. The file is unreadable, it lists
     /// patients but the dataset has no <c>patient</c> column, or a listed ID differs from a patient's ID only in
     /// leading zeros, case, spaces or punctuation, as can happen after editing in a spreadsheet. No snapshot is taken,
-    /// because it could include a patient who has opted out.</summary>
+    /// because it could include a patient who has opted out. The same number tells the data officer that a study's new
+    /// jobs wait, because its snapshot may contain such a patient.</summary>
     /// <remedy>Make sure the query returns a <c>patient</c> column, and list one ID per line, spelled exactly as in
     /// that column. If the column spells one patient's ID in two ways, list both. If the similar ID belongs to someone
-    /// else, give that patient a clearly different ID in the query.</remedy>
+    /// else, give that patient a clearly different ID in the query. If new jobs wait, run
+    /// <c>fedactors study renew</c>.</remedy>
     public static readonly FaultNumber OptOutsUnusable = new(8115, ExitCode.BadInput);
 }

@@ -255,6 +255,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     private static string DescribeDecision(StudyEvent decision, StudyEntry study) =>
         Invariant($"{decision.At:u}: ") + decision switch
         {
+            StudyEvent.StudyApproved { Officer: "" } e =>
+                Invariant($"The node renewed the snapshot after an opt-out. It now has {e.Patients:#,0} patients."),
             StudyEvent.StudyApproved e =>
                 Invariant($"{e.Officer} approved version {e.Version}, ")
                     + Invariant($"with snapshot {e.Number} of {e.Patients:#,0} patients. {e.Warnings}"),

@@ -56,6 +56,8 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
 
     public SnapshotRetention Retention => new(this);
 
+    public OptOutRenewal OptOuts => new(this);
+
     internal HospitalNode Node => node;
 
     internal string Name => officer;

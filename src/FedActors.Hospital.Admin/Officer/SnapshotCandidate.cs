@@ -71,6 +71,9 @@ public sealed record SnapshotCandidate(
         return dictionary;
     }
 
+    /// <summary>Whether so many patients are gone that the dataset is probably incomplete today.</summary>
+    internal static bool HasLostMost(Snapshot today, int before) => today.Patients < before / 2;
+
     private static bool IsWaitingOrHasSnapshot(StudyEntry study) =>
         (study.Decisions.IsEmpty && !study.Plan.IsRetracted) || ListUsedSnapshots(study).Any();
 
@@ -121,7 +124,7 @@ public sealed record SnapshotCandidate(
 
     private static IEnumerable<string> WarnOfPatientLoss(Snapshot snapshot, StudyEntry study)
     {
-        if (study.Approval is { Patients: var before } && snapshot.Patients < before / 2)
+        if (study.Approval is { Patients: var before } && HasLostMost(snapshot, before))
             yield return Invariant($"Today the dataset has only {snapshot.Patients:#,0} patients. ")
                 + Invariant($"The study's snapshot has {before:#,0}.");
     }

@@ -53,6 +53,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 Warnings = "",
                 Keys = keys,
                 UnknownJobs = ListUnshownJobs(review.Study, review.RequestedVersion),
+                Access = StudyAccess.DeriveLevel(plan, review.Planned),
             });
         return officer.Review(plan.Name);
     }
@@ -132,6 +133,19 @@ public sealed class StudyDecisions(DataOfficer officer)
             officer.Retention.DeleteJobFiles(officer.ReadStudy(name), confirmed: DateTimeOffset.UnixEpoch);
     }
 
+    /// <summary>Stores a snapshot, records the approval with its hash, and deletes the snapshot that it replaces.
+    /// </summary>
+    internal void RecordSnapshot(StudyEntry reviewed, Snapshot snapshot, StudyEvent.StudyApproved approval)
+    {
+        using var draft = WriteSnapshotDraft(snapshot);
+        RecordIfUnchanged(reviewed, () =>
+        {
+            draft.Publish();
+            return approval with { Snapshot = draft.Hash };
+        });
+        officer.Retention.DeleteUnusedSnapshots();
+    }
+
     private StudyReview TakeSnapshot(
         StudyReview review, StudyPlan plan, ImmutableArray<MemberKey> keys, bool acceptsDifference, bool isRenewal)
     {
@@ -153,8 +167,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 $"Check the data, or wait until more patients differ. If you accept the risk, {howToAccept}"));
         var patients = candidate.Snapshot.Patients;
         var nominalPatients = _checks.GetVerifiedNominalPatients(plan, patients);
-        using var draft = WriteSnapshotDraft(candidate.Snapshot);
-        var approval = new StudyEvent.StudyApproved(officer.Now, name, officer.Name, draft.Hash, patients)
+        var approval = new StudyEvent.StudyApproved(officer.Now, name, officer.Name, Snapshot: default, patients)
         {
             Version = plan.Version,
             Number = Math.Max(1, study.Snapshot.Number + (candidate.IsRenewal ? 1 : 0)),
@@ -167,12 +180,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             UnknownJobs = ListUnshownJobs(study, isRenewal ? study.Signed : review.RequestedVersion),
             Access = isRenewal ? study.Approval!.Access : StudyAccess.DeriveLevel(plan, review.Planned),
         };
-        RecordIfUnchanged(study, () =>
-        {
-            draft.Publish();
-            return approval;
-        });
-        officer.Retention.DeleteUnusedSnapshots();
+        RecordSnapshot(study, candidate.Snapshot, approval);
         return officer.ReviewWithoutSnapshot(name) with { Candidate = candidate };
     }
 

@@ -85,6 +85,9 @@ public sealed record StudyReview(
     public bool NeedsCount =>
         HasApproval && Study.NeedsPatientRecount(Policy?.NominalPatients ?? HospitalFacts.NoPolicy);
 
+    /// <inheritdoc cref="OptOutList.FindChange"/>
+    public Fault? OptOutFault => HasApproval ? OptOutList.FindChange(Node, Study) : null;
+
     /// <summary>Whether an approval would take a snapshot: the first one, or one with an amendment's new columns.
     /// </summary>
     internal bool NeedsSnapshot => !HasApproval || !RequestedVersion.Plan.Columns.All(Plan.Covers);
@@ -337,7 +340,7 @@ public sealed record StudyReview(
         if (StudyLog.Restore is { } restore)
             warnings.AddRange(ListRestoreWarnings(restore));
         if (HasApproval)
-            warnings.AddRange(ListSnapshotWarnings(Study.Approval!));
+            warnings.AddRange(ListSnapshotWarnings());
         AddPolicyWarnings(warnings);
         return warnings;
     }
@@ -462,13 +465,13 @@ public sealed record StudyReview(
             yield return FormatFault(unreconciled);
     }
 
-    private IEnumerable<string> ListSnapshotWarnings(StudyEvent.StudyApproved approval)
+    private IEnumerable<string> ListSnapshotWarnings()
     {
         if (LacksSnapshot)
             yield return $"{DataFaults.SnapshotLost.Code()}: The study's snapshot is missing, so no job can run. "
                 + "Restore the snapshots folder, or renew the snapshot in the console or with 'study renew "
                 + $"{Plan.Name}'.";
-        if (OptOutList.FindChange(Node, approval) is { } change)
+        if (OptOutFault is { } change)
             yield return FormatFault(change);
         if (Study.Jobs.Exists(Study.IsOutdated))
             yield return "Earlier jobs of this study used an earlier snapshot. Each planned job may run once more. A "

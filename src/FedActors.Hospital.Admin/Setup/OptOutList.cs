@@ -37,15 +37,17 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
         }
     }
 
-    /// <summary>Says that an approval's snapshot may hold a patient of today's list; null if it cannot.</summary>
-    public static Fault? FindChange(HospitalNode node, StudyEvent.StudyApproved approval)
+    /// <summary>Why an approved study's new jobs wait for today's list; null if they do not.</summary>
+    public static Fault? FindChange(HospitalNode node, StudyEntry study)
     {
         try
         {
-            return Read(node).Hash == approval.OptOuts ? null : new Fault(DataFaults.OptOutsUnusable,
-                "The opt-out list has changed since the snapshot was taken, but the study's jobs still use that "
-                    + "snapshot.",
-                "", $"To apply the list, renew the snapshot in the console or with 'study renew {approval.Study}'.");
+            return study.Follows(Read(node).Hash) ? null : new Fault(DataFaults.OptOutsUnusable,
+                "The study's snapshot may contain a patient who has opted out, so new jobs wait. Renewing the snapshot "
+                    + "can reveal that patient by difference, because researchers could compare an exact result from "
+                    + "before with one from after. Results with differential privacy keep their guarantee.", "",
+                $"Renew the snapshot in the console or with 'study renew {study.Plan.Name}', or withdraw from the "
+                    + "study. You can also wait until more patients have changed.");
         }
         catch (FaultException e)
         {

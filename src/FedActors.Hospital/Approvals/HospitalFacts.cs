@@ -1,4 +1,5 @@
 using FedActors.Hospital.Policy;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -23,6 +24,10 @@ public sealed record HospitalFacts(HospitalId Hospital, Roster Roster, DateTimeO
 
     /// <summary>The ledger's last reconciliation; -1 if there is none, or no open ledger.</summary>
     public long LedgerReconciledAt { get; init; } = -1;
+
+    /// <summary>As <see cref="StudyEvent.StudyApproved.OptOuts"/>, for today's list. Only the agent's workers read the
+    /// list, and no job begins without them.</summary>
+    public Digest OptOuts { get; init; }
 
     /// <summary>The policy's public number of patients.</summary>
     public long NominalPatients { get; init; } = NoPolicy;

@@ -177,7 +177,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         try
         {
             return EvaluateRevision(job) ?? EvaluateOutline(job) ?? EvaluateNoise(job, study)
-                ?? EvaluateStatus(job, study)
+                ?? EvaluateStatus(job, study) ?? EvaluateOptOuts(job, study)
                 ?? EvaluateSource(job) ?? EvaluateNetwork(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
@@ -287,6 +287,12 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             : "";
         return CreatePendingVerdict(job, JobFaults.ApprovalPending, objection + refusal);
     }
+
+    // The researchers must not learn that a patient has opted out.
+    private RequestVerdict? EvaluateOptOuts(JobEntry job, StudyEntry study) =>
+        job.Begun is null && !study.Follows(site.OptOuts)
+            ? CreatePendingVerdict(job, JobFaults.ApprovalPending, "This hospital is waiting for its data officer.")
+            : null;
 
     private RequestVerdict? EvaluateSource(JobEntry job) => FindStatus(job).FindUnreviewedSource() is { } source
         ? CreatePendingVerdict(job, JobFaults.ApprovalPending,

@@ -47,6 +47,12 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// </summary>
     public bool IsRestored { get; private init; }
 
+    /// <summary>The last change of the opt-outs that concerned nobody in the study; null if there was none.</summary>
+    public StudyEvent.OptOutsChecked? OptOutCheck { get; init; }
+
+    /// <summary>Whether a job may have sent something that it computed from the study's patients.</summary>
+    public bool MayHaveReleased => IsRestored || Jobs.Exists(job => job.Begun is not null);
+
     /// <summary>Null unless the last decision is an approval.</summary>
     public StudyEvent.StudyApproved? Approval => Decisions.LastOrDefault() as StudyEvent.StudyApproved;
 
@@ -202,6 +208,14 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// <summary>Whether the job has read patients that the hospital has since replaced.</summary>
     public bool IsOutdated(JobEntry job) => job.Begun is { } begun
         && Approvals.LastOrDefault(approval => approval.Snapshot == begun.Snapshot)?.Number != Snapshot.Number;
+
+    /// <summary>Whether the approved snapshot is known to contain nobody on this list of opt-outs.</summary>
+    /// <param name="optOuts">As <see cref="StudyEvent.StudyApproved.OptOuts"/>.</param>
+    public bool Follows(Digest optOuts)
+    {
+        var isChecked = OptOutCheck?.Snapshot == Approval!.Snapshot && OptOutCheck.OptOuts == optOuts;
+        return optOuts == default || optOuts == Approval.OptOuts || isChecked;
+    }
 
     /// <summary>Whether the next approval must compare the patients with this public number, before jobs with
     /// differential privacy continue. The answer follows from public numbers alone.</summary>

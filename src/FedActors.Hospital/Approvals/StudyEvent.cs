@@ -55,6 +55,7 @@ public abstract record StudyEvent(DateTimeOffset At)
 
     /// <summary>The officer approves a study, an amendment or new keys, or gives an approved study a new snapshot.
     ///</summary>
+    /// <param name="Officer">Empty if the node has renewed the snapshot itself, after an opt-out.</param>
     /// <param name="Patients">The patients in the snapshot.</param>
     public sealed record StudyApproved(DateTimeOffset At, string Study, string Officer, Digest Snapshot, int Patients)
         : StudyEvent(At)
@@ -92,6 +93,11 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>The approval holds only for these keys of the study's people and hospitals.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
     }
+
+    /// <summary>The node has found that a changed list of opt-outs names nobody in a study's snapshot.</summary>
+    /// <param name="OptOuts">As <see cref="StudyApproved.OptOuts"/>.</param>
+    public sealed record OptOutsChecked(DateTimeOffset At, string Study, Digest Snapshot, Digest OptOuts)
+        : StudyEvent(At);
 
     /// <summary>The officer refuses a study. If it was approved, the hospital withdraws from it.</summary>
     /// <param name="Reason">The researchers read it.</param>

@@ -143,6 +143,7 @@ public sealed record StudyLog
         StudyEvent.JobReceived e when FindJob(e.Name) is null && FindStudy(e.Job.Study) is { } study =>
             Add(study, new JobEntry(e.Name, e.Job, e.At) { Cost = e.Cost }),
         StudyEvent.StudyApproved e when FindStudy(e.Study) is { } study => WithStudy(study.Approve(e)),
+        StudyEvent.OptOutsChecked e when FindStudy(e.Study) is { } study => WithStudy(study with { OptOutCheck = e }),
         StudyEvent.StudyRefused e when FindStudy(e.Study) is { } study => WithStudy(study.Refuse(e)),
         StudyEvent.AmendmentRefused e when FindStudy(e.Study) is { } study =>
             WithStudy(study with { RefusedAmendments = study.RefusedAmendments.Add(e) }),

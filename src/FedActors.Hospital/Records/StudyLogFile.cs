@@ -26,6 +26,7 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         new(typeof(StudyEvent.JobReceived), "job-received"),
         new(typeof(StudyEvent.RequestTooCostly), "request-too-costly"),
         new(typeof(StudyEvent.StudyApproved), "study-approved"),
+        new(typeof(StudyEvent.OptOutsChecked), "opt-outs-checked"),
         new(typeof(StudyEvent.StudyRefused), "study-refused"),
         new(typeof(StudyEvent.AmendmentRefused), "amendment-refused"),
         new(typeof(StudyEvent.ResultHeld), "result-held"),

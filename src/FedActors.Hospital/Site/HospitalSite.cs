@@ -93,11 +93,12 @@ public sealed record HospitalSite(
         };
     }
 
-    /// <summary>As <see cref="GetFacts"/>, but reads the policy and the clock. Only for the agent's workers.</summary>
+    /// <summary>As <see cref="GetFacts"/>, but reads the policy, the opt-outs and the clock. Only for the agent's
+    /// workers.</summary>
     public HospitalFacts GatherFacts()
     {
         var current = ReadPrivacy is null ? this : With(ReadPrivacy());
-        return current.GetFacts(Studies!.Clock.GetUtcNow());
+        return current.GetFacts(Studies!.Clock.GetUtcNow()) with { OptOuts = Studies.HashOptOuts() };
     }
 
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>

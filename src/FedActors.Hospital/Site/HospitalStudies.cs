@@ -14,6 +14,9 @@ public sealed record HospitalStudies(IStoredStudyLog StudyLog, StudyReader Reade
     /// <summary>The datasets that the hospital offers now. It may read files.</summary>
     public Func<ImmutableArray<OfferedDataset>> ListDatasets { get; init; } = () => [];
 
+    /// <summary>Names today's list of opt-outs. It may read a file.</summary>
+    public Func<Digest> HashOptOuts { get; init; } = () => default;
+
     /// <summary>Tries each request before the hospital keeps it. Null in a simulation, which has no strangers.
     /// </summary>
     public IRequestCostCheck? Trial { get; init; }

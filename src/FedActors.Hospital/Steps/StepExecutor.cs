@@ -200,8 +200,11 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
                 if (studyLog.FindJob(task.Offer.Id.Job) is not { Begun: null } job)
                     return null;
                 var begun = authorizer.CreateBegunEvent(job, task.Round.Run.Hash);
-                // If the officer has just renewed the snapshot, this ends the job.
-                return begun with { Snapshot = task.Authorization.Snapshot };
+                if (begun.Snapshot == task.Authorization.Snapshot)
+                    return begun;
+                // The former snapshot may contain a patient who has just opted out.
+                answer = new(job.Hash, Verdict.Pending, "This hospital is not ready yet.", JobFaults.ApprovalPending);
+                return null;
             });
             return answer!.Verdict == Verdict.Approved ? null : answer;
         }

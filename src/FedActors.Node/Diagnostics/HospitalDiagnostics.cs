@@ -82,7 +82,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
         else
             report.Add(check, Health.Fail, "its snapshot is missing", DataFaults.SnapshotLost,
                 "Restore the snapshots folder, or run 'fedactors study renew'.");
-        if (OptOutList.FindChange(node, approval) is { } change)
+        if (OptOutList.FindChange(node, study) is { } change)
             report.Warn(check, change);
     }
 

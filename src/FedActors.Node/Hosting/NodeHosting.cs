@@ -153,7 +153,8 @@ public static class NodeHosting
     {
         services.AddSingleton<HospitalRole>().AddSingleton<IAlertSource, WaitingApprovals>();
         AddCheck<HospitalHealthCheck>(services, "hospital");
-        services.AddHostedService<SnapshotSweep>().AddHostedService<StudyLogWatcher>();
+        services.AddHostedService<SnapshotSweep>().AddHostedService<StudyLogWatcher>()
+            .AddHostedService<OptOutWatcher>();
         services.AddSingleton<IRunningHospital, RunningHospital>();
         services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
     }

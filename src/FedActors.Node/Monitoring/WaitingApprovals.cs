@@ -26,6 +26,9 @@ internal sealed class WaitingApprovals(NodeOptions node, TimeProvider clock) : I
         if (review.NeedsDecision)
             yield return new Alert(Study, name, review.Study.Versions[^1].At,
                 $"Study '{name}', proposed by {review.Study.Newest.Author}, is waiting for the data officer. {advice}");
+        else if (review is { OptOutFault: not null, Study.MayHaveReleased: true })
+            yield return new Alert(Study, name, review.Study.Approval!.At,
+                $"Study '{name}' is waiting for the data officer to renew its snapshot. {advice}");
         foreach (var job in review.WaitingJobs)
             yield return new Alert(Job, job.Name, job.ReceivedAt,
                 $"Job {job.Name}, submitted by {job.Signed.Author}, is waiting for the data officer. {advice}");

@@ -77,6 +77,7 @@ internal sealed class HospitalRole : INodeRole
         StudyLog = new StudyLogFile(options.Data);
         Releases = new ReleaseFile(options.Data, clock);
         ClockWatch = new ClockMonitor(options.Data, clock);
+        OptOuts = new OptOutFile(Started);
     }
 
     /// <summary>The node file as it was at the start.</summary>
@@ -92,6 +93,8 @@ internal sealed class HospitalRole : INodeRole
     public RollbackDetector? RollbackDetector { get; private set; }
 
     public ClockMonitor ClockWatch { get; }
+
+    public OptOutFile OptOuts { get; }
 
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
     public HospitalPrivacyOptions? Privacy => _policy?.Read();
@@ -183,6 +186,7 @@ internal sealed class HospitalRole : INodeRole
             Studies = new HospitalStudies(StudyLog, new StudyReader(_options.Analyses.Create), _clock)
             {
                 ListDatasets = ListDatasets,
+                HashOptOuts = OptOuts.ReadHash,
                 Trial = new RequestCostCheck(_options.Analyses, ThreadClock.Limit),
                 OnAdmitted = jobs => customAnalyses.AddPlans(_options.Analyses, jobs),
                 OnEnded = () => StudyEnded?.Invoke(),
@@ -257,6 +261,9 @@ internal sealed class HospitalRole : INodeRole
             if (authorizer.Evaluate(job.Hash) is { Verdict: not Verdict.Approved } answer)
                 _log.Warning("Job {Job} is unfinished, and this hospital will not continue it: {Reason}",
                     job.Name, answer);
+            else if (authorizer.CreateAuthorization(job).Revision is { } revision)
+                _log.Info("Job {Job} is unfinished, and this hospital now has revision {Revision} of its analysis",
+                    job.Name, revision);
             else
                 _log.Info("Job {Job} is unfinished, and can continue with FedActors {Version} at this hospital",
                     job.Name, SoftwareVersion.Text);
