@@ -1,3 +1,4 @@
+using FedActors.Structure.Tests.Pinned;
 using Microsoft.CodeAnalysis;
 
 namespace FedActors.Structure.Tests;
@@ -23,16 +24,9 @@ public sealed class PublicApiTests
         .AddMemberOptions(SymbolDisplayMemberOptions.IncludeModifiers);
 
     [Test]
-    public void The_public_api_matches_its_snapshot()
-    {
-        var file = Path.Combine(Checkout.Root, "packaging", "library", "PublicApi.txt");
-        var lines = ListTypes().SelectMany(type => ListMembers(type).Select(Describe).Prepend($"{type}")).ToList();
-        if (Environment.GetEnvironmentVariable("FEDACTORS_WRITE_REFERENCE") == "true")
-            File.WriteAllLines(file, lines);
-
-        Assert.That(lines, Is.EqualTo(File.ReadAllLines(file)),
-            "If you mean to change the API, run this test with FEDACTORS_WRITE_REFERENCE=true.");
-    }
+    public void No_documented_type_or_member_is_lost() =>
+        new PinnedList("documented-csharp.txt").AssertNoneIsLost(ListTypes().SelectMany(
+            type => ListMembers(type).Select(member => $"{type}: {Describe(member)}").Prepend($"{type}")));
 
     [Test]
     public void Every_type_and_member_of_the_public_api_has_xml_documentation()
@@ -68,6 +62,6 @@ public sealed class PublicApiTests
     private static string Describe(ISymbol member)
     {
         var setter = member is IPropertySymbol { SetMethod: { } method } && IsVisible(method) ? " { init; }" : "";
-        return $"    {member.ToDisplayString(Declaration)}{setter}";
+        return $"{member.ToDisplayString(Declaration)}{setter}";
     }
 }

@@ -174,6 +174,16 @@ public class ModelDesignTests
             Assert.Throws<JsonException>(() => DesignJson.Read(DesignJson.Write(design)));
     }
 
+    // The hash of a stored model covers this JSON.
+    [Test]
+    public void A_stored_design_gains_no_key_that_its_version_did_not_write()
+    {
+        var stored = DesignJson.Write(PlainForm.Create([Age, Sex], Ill));
+        Assert.That(stored["features"]![0]!.AsObject().Remove("scale"));
+
+        Assert.That(DesignJson.Write(DesignJson.Read(stored)).ToJsonString(), Is.EqualTo(stored.ToJsonString()));
+    }
+
     [Test]
     public void A_design_survives_its_json()
     {
