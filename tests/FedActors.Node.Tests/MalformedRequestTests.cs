@@ -50,6 +50,7 @@ public sealed class MalformedRequestTests : IAsyncDisposable
     {
         using var http = new HttpClient(new SocketsHttpHandler { Expect100ContinueTimeout = Timeout.InfiniteTimeSpan });
         using var request = new HttpRequestMessage(method, $"http://127.0.0.1:{_port}/{path}") { Content = body };
+        request.Headers.Add("Authorization", _federation.ReadManagementToken().Authorization);
         // Otherwise the endpoint could close the connection while a long body is still being sent.
         request.Headers.ExpectContinue = body is not null;
 

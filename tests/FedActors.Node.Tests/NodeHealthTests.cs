@@ -138,6 +138,7 @@ public sealed partial class NodeHealthTests : IAsyncDisposable
         Assert.That(Metric().Matches(metrics).Select(match => match.Groups[1].Value), Is.SubsetOf(Reviewed));
 
         _http.DefaultRequestHeaders.Host = null;
+        _http.DefaultRequestHeaders.Add("Authorization", _federation.ReadManagementToken().Authorization);
         Assert.That((await Get(Locate(management), "fed/job/list")).Status, Is.EqualTo(HttpStatusCode.OK));
         foreach (var route in OpenApiDocument.ListOperations("commands").Append("GET /").Append("GET /v1/status"))
         {

@@ -9,6 +9,7 @@ using FedActors.Core.Steps;
 using FedActors.Hospital.Records;
 using FedActors.Hub.Cluster;
 using FedActors.Infrastructure.Hocon;
+using FedActors.Infrastructure.Membership;
 using FedActors.Learning.Trainers;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
@@ -97,6 +98,11 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
 
         bool Has(string text) => keys.Contains(text, StringComparison.Ordinal);
     }
+
+    /// <summary>The data folder of a hub with one node.</summary>
+    public string HubData => NodeFile.ReadPaths(Office.PathOf("hub", "node.conf")).Data;
+
+    public ManagementToken ReadManagementToken() => ManagementToken.Find(HubData)!;
 
     /// <summary>Writes the hub's node file and returns its path.</summary>
     /// <param name="section">The settings in the hub's section.</param>

@@ -59,6 +59,8 @@ public sealed class HubEndpoint : IDisposable
     /// <summary>Null unless the person is a researcher.</summary>
     internal ReplyDecryptor? Decryptor { get; }
 
+    private ManagementToken? Token { get; init; }
+
     /// <summary>What to do if the hub cannot be reached.</summary>
     public string Advice => Person is null
         ? "Run this on the hub's machine, or specify your identity folder with --identity. Specify the loopback port "
@@ -68,14 +70,18 @@ public sealed class HubEndpoint : IDisposable
 
     /// <summary>The hub's loopback port, which has the operator's rights.</summary>
     /// <param name="node">HOST:PORT.</param>
-    public static HubEndpoint AtLoopback(string node)
+    /// <param name="token">The hub's management token. Without one, it is read from the hub's folder.</param>
+    public static HubEndpoint AtLoopback(string node, string? token = null)
     {
         if (Uri.TryCreate($"http://{node}/", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
             && uri.UserInfo.Length == 0 && !uri.IsDefaultPort)
         {
             var silent = new ProgressLog(_ => { }, TimeProvider.System);
             return new HubEndpoint(
-                () => [new(uri.Host, uri.Port)], person: null, silent, ProxyOptions.OfSystem, sharedConnection: null);
+                () => [new(uri.Host, uri.Port)], person: null, silent, ProxyOptions.OfSystem, sharedConnection: null)
+            {
+                Token = string.IsNullOrWhiteSpace(token) ? null : new ManagementToken(token.Trim()),
+            };
         }
         throw new FaultException(new Fault(InputFaults.Usage, $"'{node}' is not of the form HOST:PORT.",
             $"--node or {NodeVariable}", "Write, for example, 127.0.0.1:7072."));
@@ -143,8 +149,7 @@ public sealed class HubEndpoint : IDisposable
     {
         if (Person is not null)
             return _connection.CreateClient(Person, Clock, _proxy);
-        // A loopback address is never behind a proxy.
-        return new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+        return new HttpClient(new ManagementLogin(Token)) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     public void Dispose()

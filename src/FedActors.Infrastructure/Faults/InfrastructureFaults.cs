@@ -291,10 +291,17 @@ public static class InfrastructureFaults
     public static readonly FaultNumber NodeFileUnreadable = new(7011, ExitCode.BadInput);
 
     /// <summary>The node does not start because its node file exposes the management endpoint to other machines. The
-    /// endpoint has no authentication, so anyone who can reach it could control the hub.</summary>
-    /// <remedy>Set the address to <c>127.0.0.1</c>, and use <c>ssh -L</c> to connect from another machine. For health
-    /// probes and metrics, configure <c>node.monitoring</c>.</remedy>
+    /// endpoint has no TLS, so its token would cross the network unencrypted.</summary>
+    /// <remedy>Set the address to <c>127.0.0.1</c>. From another machine, use an identity with the role
+    /// <c>operator</c>. For health probes and metrics, configure <c>node.monitoring</c>.</remedy>
     public static readonly FaultNumber EndpointNotProtected = new(7091, ExitCode.BadInput);
+
+    /// <summary>The hub's management endpoint refused a command that came without its token. The hub writes a new token
+    /// to <c>management.token</c> in its data folder at each start, and <c>fedactors</c> reads it if your account may.
+    /// </summary>
+    /// <remedy>Run the command as the hub's user or with <c>sudo</c>. Alternatively, set <c>FEDACTORS_NODE_TOKEN</c> to
+    /// the file's content. An SSH tunnel must use the same port number at both ends.</remedy>
+    public static readonly FaultNumber TokenMissing = new(7089, ExitCode.Refused);
 
     /// <summary>The node file lists exactly two nodes that can lead the hub, or lists none even though <c>self</c> is
     /// set. A two-node hub is less reliable than a single node: when either node fails, the other has no majority and

@@ -100,7 +100,7 @@ public static class NodeFile
             ManagementOptions.Read(reader.Section("management"), isHub: true),
             address.Length > 0 ? HostPort.Read(reader, "address", address) : null,
             ClusterSection.Read(reader.Section("cluster"), isHub: true),
-            (int)reader.Integer("petabridge-port", 1, 65_535))
+            reader.Text("petabridge-port") == "off" ? null : (int)reader.Integer("petabridge-port", 1, 65_535))
         {
             StuckAfter = reader.Duration("stuck-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
             // The setting is in MiB.

@@ -79,10 +79,11 @@ public sealed record NodeOptions(
 /// <param name="Management">The management endpoint; null if it is off.</param>
 /// <param name="Address">This node's address for hospitals; null for the address in the members file.</param>
 /// <param name="Cluster">The hub's cluster; null for a hub of one node without members.</param>
-/// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it.</param>
+/// <param name="PetabridgePort">The port for Petabridge.Cmd, in a node that was built with it; null if it is off.
+/// </param>
 public sealed record HubNodeOptions(
     string Listen, TimeSpan Timeout, ManagementOptions? Management, HostPort? Address, HubClusterOptions? Cluster,
-    int PetabridgePort)
+    int? PetabridgePort)
 {
     /// <summary>How long a job may go without a committed round before the webhook hears of it.</summary>
     public TimeSpan StuckAfter { get; init; } = TimeSpan.FromMinutes(30);

@@ -17,8 +17,8 @@ using Microsoft.Extensions.Logging;
 namespace FedActors.Node.Management;
 
 /// <summary>
-/// Offers the <see cref="ProbeRoutes"/>. A hub also offers the <see cref="OperatorRoutes"/>. The endpoint has no login.
-/// So it listens only on loopback, behind the <see cref="RequestGuard"/>.
+/// Offers the <see cref="ProbeRoutes"/>. A hub also offers the <see cref="OperatorRoutes"/>, behind the
+/// <see cref="TokenGuard"/>. The endpoint has no TLS, so it listens only on loopback.
 /// </summary>
 internal sealed class ManagementEndpoint(
     NodeOptions nodeOptions, MemberIdentity identity, ProbeRoutes probes, ILogger<RequestGuard> log,
@@ -72,10 +72,27 @@ internal sealed class ManagementEndpoint(
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeForLastRequests);
         OperatorRoutes.AddServices(builder.Services);
         var web = builder.Build();
+        if (hub is not null)
+            web.Use(CreateTokenGuard(address).InvokeAsync);
         web.UseRouting().Use(next => new RequestGuard(next, nodeOptions, log).InvokeAsync);
         probes.AddTo(web, fault => $"{fault}");
         if (hub is not null)
             new OperatorRoutes(web, hub.Operators).AddAll();
         return web;
+    }
+
+    private TokenGuard CreateTokenGuard(IPEndPoint address)
+    {
+        var folder = Path.GetFullPath(nodeOptions.Data);
+        try
+        {
+            return new TokenGuard(ManagementToken.Create(folder), address, folder);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                $"The management token cannot be written: {e.Message.TrimEnd('.')}.", folder,
+                "Free up disk space, or make the node's user the owner of this folder."));
+        }
     }
 }

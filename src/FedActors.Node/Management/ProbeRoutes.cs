@@ -29,6 +29,8 @@ internal sealed class ProbeRoutes(NodeOptions options, NodeHealth health, NodeGa
         services.AddHostedService(provider => provider.GetRequiredService<NodeGauges>());
     }
 
+    public static bool Includes(PathString path) => path.Value?.TrimEnd('/') is "/livez" or "/readyz" or "/metrics";
+
     /// <param name="describe">Writes a fault's line in the answer of <c>/readyz</c>.</param>
     public void AddTo(IEndpointRouteBuilder routes, Func<Fault, string> describe)
     {

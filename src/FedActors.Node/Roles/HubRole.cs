@@ -69,7 +69,8 @@ internal sealed class HubRole : INodeRole
     public void Configure(AkkaConfigurationBuilder akka)
     {
         // For a node that was built with Petabridge.Cmd. By default, it would listen on every address of the machine.
-        akka.AddHocon($"petabridge.cmd {{ host = \"127.0.0.1\", port = {_hub.PetabridgePort} }}", HoconAddMode.Prepend);
+        if (_hub.PetabridgePort is { } port)
+            akka.AddHocon($"petabridge.cmd {{ host = \"127.0.0.1\", port = {port} }}", HoconAddMode.Prepend);
         if (Database is not null)
             akka.AddHocon(Database.PersistenceConfig().WithFallback(HubJournal.Config), HoconAddMode.Prepend);
         if (_hub.Cluster is { } cluster)
@@ -116,7 +117,8 @@ internal sealed class HubRole : INodeRole
             OfferToLead(system, leader);
         }
 #if PETABRIDGE_CMD
-        PetabridgeCmd.FedPaletteHandler.Start(system, Operators);
+        if (_hub.PetabridgePort is not null)
+            PetabridgeCmd.FedPaletteHandler.Start(system, Operators);
 #endif
     }
 

@@ -33,6 +33,16 @@ public sealed class FedPaletteHandlerTests : ActorTest
             Does.Contain("rounds-watch").And.Contain("hospitals-suspend").And.Not.Contain("job-export"));
     }
 
+    [Test]
+    public async Task A_hub_has_no_port_for_pbm_unless_its_file_sets_one()
+    {
+        await using var federation = new SmallFederation();
+
+        var hub = await federation.StartHub();
+
+        Assert.That(hub.System.Settings.Config.HasPath("petabridge.cmd.port"), Is.False);
+    }
+
     // By default, the package listens on all addresses and has no authentication.
     [Test]
     public async Task A_hub_listens_for_pbm_on_loopback_at_the_configured_port()

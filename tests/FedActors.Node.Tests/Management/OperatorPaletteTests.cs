@@ -303,6 +303,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         _federation.WriteJob();
         await _federation.StartHubWith("small", $"management {{ port = {port} }}");
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}/") };
+        http.DefaultRequestHeaders.Add("Authorization", _federation.ReadManagementToken().Authorization);
 
         var listed = JsonNode.Parse(await http.GetStringAsync(new Uri("fed/job/list", UriKind.Relative)))!;
         Assert.That(listed["document"]!["jobs"]![0]!["job"]!.GetValue<string>(), Is.EqualTo("study.small"));

@@ -18,7 +18,7 @@ internal sealed class HubOptions
 
     private readonly Option<string?> _node = Optional<string?>("--node", "HOST:PORT",
         "On the hub's machine, without an identity: the hub's management endpoint. Default: the environment variable "
-            + $"{NodeVariable}, or {DefaultNode}.");
+            + $"{NodeVariable}, or {DefaultNode}. Accounts other than the hub's need {ManagementToken.Variable}.");
 
     /// <summary>Adds both options to a command.</summary>
     public HubOptions(Command command)
@@ -34,11 +34,13 @@ internal sealed class HubOptions
     {
         if (parsed.GetValue(_identity) is { } folder)
             return await ConnectAsync(folder, terminal, cancellationToken);
+        var token = terminal.Variable(ManagementToken.Variable);
         if (parsed.GetValue(_node) is { } node)
-            return HubEndpoint.AtLoopback(node);
+            return HubEndpoint.AtLoopback(node, token);
         if (terminal.Variable(IdentityVariable) is { Length: > 0 } defaultValue)
             return await ConnectAsync(defaultValue, terminal, cancellationToken);
-        return HubEndpoint.AtLoopback(terminal.Variable(NodeVariable) is { Length: > 0 } named ? named : DefaultNode);
+        var named = terminal.Variable(NodeVariable);
+        return HubEndpoint.AtLoopback(string.IsNullOrEmpty(named) ? DefaultNode : named, token);
     }
 
     private static Task<HubEndpoint> ConnectAsync(string folder, Terminal terminal, CancellationToken cancellationToken)
