@@ -123,7 +123,7 @@ found_federation() {
   done
 
   say "Found the federation"
-  on office fedactors office init --federation stroke --hub hub.example.org:7071 --passphrase | tee "$logs/office.log"
+  on office fedactors office init --federation stroke --hub hub.example.org:7071 | tee "$logs/office.log"
   fingerprint=$(grep --only-matching --extended-regexp --max-count=1 '[0-9a-f]{64}' "$logs/office.log")
   on office fedactors office invite "${hospitals[@]}" --role hospital
   on office fedactors office invite researcher-1 --role researcher --full-name "Ada Lovelace" --institution "A university"

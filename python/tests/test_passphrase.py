@@ -70,7 +70,7 @@ class PassphraseTests(unittest.TestCase):
         )
 
         def run(*arguments: str) -> None:
-            subprocess.run([PROGRAM, *arguments], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+            subprocess.run([PROGRAM, *arguments], cwd=folder, check=True, input=b"", stdout=subprocess.DEVNULL)
 
         run("office", "init", "--federation", "demo", "--hub", f"127.0.0.1:{closed.getsockname()[1]}")
         run("office", "invite", "ada", "--role", "researcher")

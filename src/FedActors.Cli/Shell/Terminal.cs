@@ -23,6 +23,9 @@ public record Terminal(
     /// <summary>Wraps the HTTP handler of each connection to the hub. A test puts a lying hub there.</summary>
     public Func<HttpMessageHandler, HttpMessageHandler>? Intercept { get; init; }
 
+    /// <summary>Standard input is a terminal, so a person can answer a question.</summary>
+    public bool HasKeyboard { get; init; }
+
     public TextWriter OutputText => Output.Profile.Out.Writer;
 
     public TextWriter ProgressText => Progress.Profile.Out.Writer;
@@ -62,7 +65,10 @@ public record Terminal(
             progress,
             !Console.IsErrorRedirected && progress.Profile.Capabilities.Ansi,
             Environment.GetEnvironmentVariable,
-            TimeProvider.System);
+            TimeProvider.System)
+        {
+            HasKeyboard = !Console.IsInputRedirected,
+        };
     }
 
     // .NET's console ignores a closed pipe, so 'rounds watch | head -1' would never end. A separate stream reports the

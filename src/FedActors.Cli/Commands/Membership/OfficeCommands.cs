@@ -31,17 +31,22 @@ internal static class OfficeCommands
             "The hub's address. Repeat the option for each hub node. Many firewalls allow only port 443.");
         hubs.Required = true;
         var passphrase = Switch("--passphrase",
-            $"Prompts for a passphrase to encrypt the office's key. In scripts, set {Passphrase.Variable} or "
-                + $"{Passphrase.FileVariable} instead.");
+            "Refuses to create the office's key without a passphrase. On a terminal, the command always asks for one. "
+                + $"In scripts, set {Passphrase.Variable} or {Passphrase.FileVariable}.");
         var output = CreateInvitationOption();
         var command = new CommandWithExample("init", "Creates a federation and invites its hub.",
-            "fedactors office init --federation stroke --hub hub.example.org:443 --passphrase")
+            "fedactors office init --federation stroke --hub hub.example.org:443")
         { office, federation, hubs, passphrase, output };
         command.SetAction(parsed =>
         {
             var folder = parsed.GetValue(office)!;
+            var isProtected =
+                parsed.GetValue(passphrase) || terminal.HasKeyboard || Passphrase.IsInEnvironment(terminal);
             var authority = FederationOffice.Create(folder, parsed.GetValue(federation)!, parsed.GetValue(hubs)!,
-                () => Passphrase.Choose(terminal, parsed.GetValue(passphrase)), terminal.Clock);
+                () => Passphrase.Choose(terminal, isProtected), terminal.Clock);
+            if (!isProtected)
+                terminal.Warn(["The office's key is unprotected, so anyone who copies its folder can admit members. "
+                    + $"To encrypt it, run: fedactors key passphrase --office {folder}"]);
             var invitation = authority.InviteHub(parsed.GetValue(output)!);
             var document = new
             {
