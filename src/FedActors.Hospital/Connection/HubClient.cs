@@ -347,7 +347,7 @@ public sealed class HubClient : IHubClient
                 {
                     407 or 401 => CreateException(InfrastructureFaults.ProxyLoginNeeded,
                         $"The proxy {GetProxyAuthority(hub)} requires a login, or rejected the one provided.",
-                        "Set node.hospital.proxy.user and password-file.", isFinal: true),
+                        HubProxy.LoginAdvice, isFinal: true),
                     var status => CreateException(InfrastructureFaults.HubUnreachable,
                         $"The proxy {GetProxyAuthority(hub)} could not connect to the hub."
                             + (status is not null ? $" It responded with HTTP status {status}." : ""),

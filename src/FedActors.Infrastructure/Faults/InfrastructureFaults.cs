@@ -228,8 +228,9 @@ public static class InfrastructureFaults
     /// <summary>The proxy between the hospital and the hub requires a login, or rejected the user name and password it
     /// was given.</summary>
     /// <remedy>Set <c>node.hospital.proxy.user</c> and <c>node.hospital.proxy.password-file</c>, which take precedence
-    /// over credentials in <c>HTTPS_PROXY</c>, and restart the node. Because failed logins can lock the account, the
-    /// node waits about 30 seconds before retrying and backs off to as much as 15 minutes.</remedy>
+    /// over credentials in <c>HTTPS_PROXY</c>, and restart the node. If the proxy accepts only Basic authentication,
+    /// you must also [allow an unencrypted password](../deploy/network.md#proxies). Because failed logins can lock the
+    /// account, the node waits about 30 seconds before retrying and backs off to as much as 15 minutes.</remedy>
     public static readonly FaultNumber ProxyLoginNeeded = new(7170, ExitCode.CannotConnect);
 
     /// <summary>The members file has expired. A hospital with an expired file accepts no messages from the hub and

@@ -5,11 +5,20 @@ using FedActors.Infrastructure.Storage;
 namespace FedActors.Infrastructure.Transport;
 
 /// <summary>
-/// The proxy between a hospital and its hub, with its credentials. The node file takes precedence over system settings.
+/// The proxy of an outgoing connection, with its credentials. The node file takes precedence over system settings.
 /// </summary>
 /// <exception cref="Protocol.Faults.FaultException">FA-7136: the proxy's password cannot be read.</exception>
 public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
 {
+    /// <summary>What to do if the proxy demands a login.</summary>
+    public const string LoginAdvice =
+        "A hospital sets node.hospital.proxy.user and password-file, and a person puts the login in HTTPS_PROXY. If "
+        + "the proxy accepts only Basic, which sends the password unencrypted, also set "
+        + $"node.hospital.proxy.allow-unencrypted-password = true or {ProxyOptions.UnencryptedVariable}=true.";
+
+    // These methods answer a challenge. Basic and SOCKS send the password itself.
+    private static readonly string[] ChallengeMethods = ["Negotiate", "Kerberos", "NTLM", "Digest"];
+
     private readonly NetworkCredential? _login = options.User.Length == 0 ? null : ReadLogin(options);
 
     private volatile bool _isBasicOnly, _hasTriedNonBasic;
@@ -18,6 +27,9 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
     public string Setting => options.Address is null ? "the variable HTTPS_PROXY" : "node.hospital.proxy.address";
 
     public ICredentials? Credentials { get => this; set => throw new NotSupportedException(); }
+
+    private bool AllowsUnencryptedPassword => options.AllowsUnencryptedPassword
+        || Environment.GetEnvironmentVariable(ProxyOptions.UnencryptedVariable) == "true";
 
     public Uri? GetProxy(Uri destination)
     {
@@ -36,6 +48,10 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
 
     public NetworkCredential? GetCredential(Uri uri, string authType)
     {
+        var hidesPassword = uri.Scheme == Uri.UriSchemeHttps
+            || ChallengeMethods.Contains(authType, StringComparer.OrdinalIgnoreCase);
+        if (!hidesPassword && !AllowsUnencryptedPassword)
+            return null;
         var isBasic = authType.Equals("Basic", StringComparison.OrdinalIgnoreCase);
         if (_isBasicOnly && !isBasic)
             return null;
@@ -52,7 +68,7 @@ public sealed class HubProxy(ProxyOptions options) : IWebProxy, ICredentials
     /// <returns>Whether to try again at once, with Basic.</returns>
     public bool TryFallBackToBasic(bool isRepeated)
     {
-        var useBasic = !isRepeated && _hasTriedNonBasic;
+        var useBasic = !isRepeated && _hasTriedNonBasic && AllowsUnencryptedPassword;
         _isBasicOnly = useBasic;
         return useBasic;
     }

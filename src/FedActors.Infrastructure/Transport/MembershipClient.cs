@@ -127,7 +127,7 @@ public sealed class MembershipClient : IDisposable
             {
                 throw new FaultException(new Fault(InfrastructureFaults.ProxyLoginNeeded,
                     "The proxy requires a login, or rejected the one provided.", $"{hub}",
-                    "A hospital sets node.hospital.proxy.user and password-file. A person sets HTTPS_PROXY."));
+                    HubProxy.LoginAdvice));
             }
             catch (HttpRequestException e)
             {

@@ -3,7 +3,9 @@ using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Hospital.Admin.Setup;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Web.Server;
@@ -66,6 +68,7 @@ internal sealed class OidcLogin : ConsoleLogin
     {
         provider.Authority = _options.Authority.AbsoluteUri;
         provider.RequireHttpsMetadata = !_options.Authority.IsLoopback;
+        provider.BackchannelHttpHandler = new SocketsHttpHandler { Proxy = new HubProxy(ProxyOptions.OfSystem) };
         provider.ClientId = _options.ClientId;
         provider.ClientSecret = _secret;
         provider.ResponseType = "code";

@@ -1,6 +1,8 @@
 using System.Text.Json;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Storage;
+using FedActors.Infrastructure.Transport;
 using FedActors.Node.Configuration;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
@@ -24,7 +26,8 @@ internal sealed class Webhook(
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // A redirection could lead to an address without TLS.
-        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Timeout };
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, Proxy = new HubProxy(ProxyOptions.OfSystem) };
+        using var http = new HttpClient(handler) { Timeout = Timeout };
         string? lastFailure = null;
         while (true)
         {

@@ -4,6 +4,7 @@ using System.Runtime.Versioning;
 using Akka.Actor;
 using FedActors.Hospital.Connection;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Faults;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Transport;
 using FedActors.Node.Hosting;
@@ -50,7 +51,8 @@ public sealed class ProxyTests : IAsyncDisposable
             var password = _federation.Office.PathOf(hospital, "password");
             await File.WriteAllTextAsync(password, "secret\n");
             File.SetUnixFileMode(password, UnixFileMode.UserRead);
-            await _federation.StartHospital(hospital, Section("user = hospital, password-file = password"));
+            await _federation.StartHospital(hospital,
+                Section("user = hospital, password-file = password, allow-unencrypted-password = true"));
         }
 
         await EndsWithTheModelOf(job, hub);
@@ -75,14 +77,18 @@ public sealed class ProxyTests : IAsyncDisposable
         Assert.That(trouble.IsFinal, Is.EqualTo(isRunning));
     }
 
-    [Test]
-    public async Task A_proxy_that_offers_NTLM_beside_Basic_gets_a_Basic_login_if_the_other_fails()
+    [TestCase("NTLM", true)]
+    [TestCase("NTLM", false)]
+    [TestCase("Unknown", true)]
+    [TestCase("Unknown", false)]
+    public async Task A_proxy_gets_a_Basic_login_only_if_a_setting_allows_it(string otherMethod, bool isAllowed)
     {
         using var proxy = new TcpListener(System.Net.IPAddress.Loopback, _port);
         proxy.Start();
         using var client = new HubClient(
             _federation.Office.Open("berlin"), [new HostPort("127.0.0.1", 1)],
-            new ProxyOptions(new Uri($"http://127.0.0.1:{_port}"), "bob", ""), TimeProvider.System);
+            new ProxyOptions(new Uri($"http://127.0.0.1:{_port}"), "bob", "") { AllowsUnencryptedPassword = isAllowed },
+            TimeProvider.System);
         var asked = client.AskAsync(
             new SessionProtocol.SessionHello(new HospitalId("berlin"), default), TimeSpan.FromMinutes(1), default);
 
@@ -95,12 +101,12 @@ public sealed class ProxyTests : IAsyncDisposable
             while (await request.ReadLineAsync() is { Length: > 0 } line)
                 isBasic |= line.StartsWith("Proxy-Authorization: Basic", StringComparison.Ordinal);
             await connection.GetStream().WriteAsync(System.Text.Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {(isBasic ? 502 : 407)} No\r\nProxy-Authenticate: NTLM\r\nProxy-Authenticate: Basic "
-                    + $"realm=\"x\"\r\n"
-                + "Connection: close\r\nContent-Length: 0\r\n\r\n"));
+                $"HTTP/1.1 {(isBasic ? 502 : 407)} No\r\nProxy-Authenticate: {otherMethod}\r\n"
+                + "Proxy-Authenticate: Basic realm=\"x\"\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"));
         }
 
-        Assert.That(Assert.ThrowsAsync<HubException>(() => asked)!.Fault.What, Does.Contain("status 502"));
+        Assert.That(Assert.ThrowsAsync<HubException>(() => asked)!.Fault.Number,
+            Is.EqualTo(isAllowed ? InfrastructureFaults.HubUnreachable : InfrastructureFaults.ProxyLoginNeeded));
     }
 
     // Many people write the variable HTTPS_PROXY in this form.
