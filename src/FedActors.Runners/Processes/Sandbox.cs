@@ -28,6 +28,10 @@ internal static class Sandbox
         "localtime", "fonts", "python3", "OpenCL",
     ];
 
+    // When the first process ends, the kernel ends all others. Bubblewrap's own would wait for them. The program itself
+    // cannot be the first, because it would have to collect orphans and would ignore signals.
+    private static readonly string[] FirstProcess = ["sh", "-c", "\"$@\"; exit $?", "sh"];
+
     // Bubblewrap has these options from version 0.8. Some containers do not allow the first two.
     private static readonly string[] NoNamespaceOptions = ["--unshare-user", "--disable-userns"];
     private static readonly Lazy<bool> CanRunBubblewrap = new(() => OperatingSystem.IsLinux() && SupportsOptions([]));
@@ -71,8 +75,8 @@ internal static class Sandbox
         foreach (var path in ListEnvironmentPaths(environment.Python).Append(PythonEnvironment.Modules)
             .Concat(environment.Reads))
             commandLine.AddRange(["--ro-bind", path, path]);
-        commandLine.AddRange(["--remount-ro", "/"]);
-        string[] limitedCommand = [.. ProcessLimits.LimitProcesses(environment), .. command];
+        commandLine.AddRange(["--remount-ro", "/", "--as-pid-1"]);
+        string[] limitedCommand = [.. FirstProcess, .. ProcessLimits.LimitProcesses(environment), .. command];
         return CanFilterSystemCalls.Value
             ? WithSeccompFilter(commandLine, limitedCommand, filterFile)
             : [.. commandLine, "--", .. limitedCommand];

@@ -1,7 +1,8 @@
 //  The processes of a training script
 //      The script leads a new process group, and in a sandbox also a new PID namespace. Without a
 //      sandbox, a child that left the group is known by the variable FEDACTORS_TRAINER. So the script ends with all of
-//      its children. It can outlive the node: a small file tells the next node its PID and its start time.
+//      its children, even if no node runs. It can outlive the node: a small file tells the next node its PID and its
+//      start time.
 
 using System.Diagnostics;
 using System.Text;
@@ -34,6 +35,15 @@ internal sealed class ScriptProcess
     // the script before the node if memory runs out.
     private const string LaunchScript = "{ echo 1000 > /proc/$$/oom_score_adj; } 2> /dev/null; "
         + $"cat /proc/$$/stat > \"$0/{PidFile}\" 2> /dev/null; exec \"$@\" >> \"$0/{LogFile}\" 2>&1 < /dev/null";
+
+    // Without a sandbox, a shell outlives the script, and ends the other processes that have its variable.
+    private const string EndChildrenScript = $$"""
+        "$@"; code=$?
+        for file in $(grep -lsxzF "{{FolderVariable}}=${{FolderVariable}}" /proc/[0-9]*/environ); do
+          id=${file#/proc/}; id=${id%/environ}; [ "$id" = $$ ] || kill -9 "$id" 2> /dev/null
+        done
+        exit $code
+        """;
 
     private readonly Process _process;
     private readonly string _folder;
@@ -105,6 +115,8 @@ internal sealed class ScriptProcess
         var commandLine = Sandbox.IsAvailable
             ? WrapInSandbox(environment, job, folder)
             : [environment.Python, job.Script.Run];
+        if (OperatingSystem.IsLinux() && !Sandbox.IsAvailable)
+            commandLine = ["sh", "-c", EndChildrenScript, "sh", .. commandLine];
         if (!OperatingSystem.IsWindows())
             commandLine = ["sh", "-c", LaunchScript, folder, .. commandLine];
         if (OperatingSystem.IsLinux())
