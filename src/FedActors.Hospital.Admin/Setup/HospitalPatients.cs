@@ -5,6 +5,7 @@ using FedActors.Hospital.Records;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Runners.Patients;
 using FedActors.Runners.Scripts;
 
@@ -44,6 +45,9 @@ public sealed class HospitalPatients
                 LocateFile = new FileStore(node.Data).Locate,
                 ProgramsAtOnce = node.Settings.ProgramsAtOnce,
                 ConfirmTime = now => ClockMonitor.Read(node.Data).FindConfirmedTime(now),
+                ListOngoingJobs = confirmed => new StudyLogFile(node.Data).ReadOrThrow().Studies
+                    .Where(study => study.FindVerdict(confirmed) is Verdict.Approved or Verdict.Pending)
+                    .SelectMany(study => study.ListAllJobs()).Select(job => job.Hash),
             };
         var datasets = node.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });

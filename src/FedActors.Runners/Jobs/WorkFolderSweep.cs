@@ -1,9 +1,11 @@
 //  The work folders of jobs that are not open
 //      A day after the last task:   delete the patients. They are still there only if the node stopped or crashed.
-//      30 days after the last task: delete the whole folder, with the program's log and the job's persistent folder.
-//  Clock:    the 30 days count by the confirmed time. The patients are only a copy of the snapshot, so they need not.
+//      30 days after the last task, but not before the job's study has ended: delete the whole folder, with the
+//      program's log and the job's persistent folder, which may hold the only copy of a local model.
+//  Clock:    the folder goes by the confirmed time. The patients are only a copy of the snapshot, so they need not.
 //  Restart:  the first sweep comes after an hour. So the hub has an hour to offer its round again.
 
+using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts;
 using FedActors.Runners.Scripts.Folders;
@@ -48,11 +50,14 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
             foreach (var folder in WorkFolder.ListAll(_settings.Folder))
                 await CleanAsync(folder, now);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is FaultException or IOException or UnauthorizedAccessException)
         {
             _settings.Log($"Could not delete the folders of old jobs: {e.Message}");
         }
     }
+
+    private bool BelongsToOngoingStudy(string folder, DateTimeOffset confirmed) =>
+        _settings.ListOngoingJobs(confirmed).Select(WorkFolder.Name).Contains(Path.GetFileName(folder));
 
     private async Task CleanAsync(string folder, DateTime now)
     {
@@ -64,7 +69,8 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
             return;
         await WorkFolder.EndProcessesAsync(folder);
         await WorkFolder.DeletePatientsAsync(folder);
-        if (_settings.ConfirmTime(now).UtcDateTime - lastUse < KeptFor)
+        var confirmed = _settings.ConfirmTime(now);
+        if (confirmed.UtcDateTime - lastUse < KeptFor || BelongsToOngoingStudy(folder, confirmed))
             return;
         _settings.Log(await UntrustedFiles.TryDeleteFolderAsync(folder)
             ? $"Deleted the folder of an old job: {folder}."

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
 
@@ -17,6 +18,9 @@ public sealed record RunnerOptions(ImmutableArray<PythonEnvironment> Environment
     /// <summary>Turns a reading of the clock into a time that has certainly come. Lasting folders are deleted by that
     /// time.</summary>
     public Func<DateTimeOffset, DateTimeOffset> ConfirmTime { get; init; } = now => now;
+
+    /// <summary>The hashes of the jobs whose studies have not ended by this time. Their folders are kept.</summary>
+    public Func<DateTimeOffset, IEnumerable<Digest>> ListOngoingJobs { get; init; } = _ => [];
 
     /// <summary>The path of a file that has travelled with a job of a study.</summary>
     public Func<string, AttachedFile, string> LocateFile { get; init; } = (_, _) => "";

@@ -197,6 +197,24 @@ public sealed class SeveralJobsTests
     }
 
     [Test]
+    public async Task A_jobs_folder_stays_until_its_study_ends(CancellationToken cancellationToken)
+    {
+        var studyEnd = _clock.GetUtcNow().AddDays(400);
+        await using (var node = Start())
+            await TrainAsync(await OpenAsync(node, Small, cancellationToken), Small, 1, cancellationToken);
+
+        foreach (var (days, hasFolder) in new[] { (399, true), (2, false) })
+        {
+            _clock.Advance(TimeSpan.FromDays(days));
+            await using (Start(studyEnd: studyEnd))
+                _clock.Advance(TimeSpan.FromHours(1));
+
+            Assert.That(FindCopies(), Is.Empty);
+            Assert.That(Directory.Exists(FindFolder(Small)), Is.EqualTo(hasFolder));
+        }
+    }
+
+    [Test]
     public async Task A_jobs_folder_stays_while_the_date_is_not_confirmed(CancellationToken cancellationToken)
     {
         var confirmed = _clock.GetUtcNow();
@@ -211,13 +229,15 @@ public sealed class SeveralJobsTests
         Assert.That(Path.Combine(FindFolder(Small), JobFolders.Name(Small)), Does.Exist);
     }
 
-    private HospitalDatasets Start(int atOnce = 1, DateTimeOffset? confirmed = null, int cards = 1)
+    private HospitalDatasets Start(
+        int atOnce = 1, DateTimeOffset? confirmed = null, int cards = 1, DateTimeOffset? studyEnd = null)
     {
         var programs = new RunnerOptions([_python], Path.Combine(_disk.Folder, "trainers"), _ => { })
         {
             ProgramsAtOnce = atOnce,
             ReadFile = (_, _) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Scripts", "trainer.py")),
             ConfirmTime = now => confirmed ?? now,
+            ListOngoingJobs = now => now < studyEnd ? [Small.Hash] : [],
         };
         var gpus = new GpuPool([.. Enumerable.Range(0, cards)], _disk.Folder);
         var trainers = new HospitalTrainers(programs, _clock) { Gpus = gpus };

@@ -2,7 +2,7 @@
 //      jobs/NAME-PLANHASH is the one place where a script keeps files from round to round, and across restarts.
 //      jobs/NAME-PLANHASH.used has the time of the job's last task. The script cannot change this file.
 //  Privacy:  the name has the whole hash of the job. So no job gets the files of another.
-//  Deletion: 30 days after the job's last task, by the confirmed time. See WorkFolderSweep.
+//  Deletion: once the study has ended, and 30 days after the job's last task. See WorkFolderSweep.
 
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Identity;
@@ -34,7 +34,7 @@ internal static class JobFolders
         return jobs.GetFiles($"*{Used}").Max(mark => (DateTime?)mark.LastWriteTimeUtc);
     }
 
-    /// <summary>Creates the job's folder if necessary, and keeps it for 30 more days.</summary>
+    /// <summary>Creates the job's folder if necessary, and keeps it for at least 30 more days.</summary>
     public static void Use(string workspace, string name, DateTimeOffset now)
     {
         var folder = Path.Combine(workspace, name);
