@@ -47,7 +47,7 @@ public sealed class HospitalPatients
                 ConfirmTime = now => ClockMonitor.Read(node.Data).FindConfirmedTime(now),
                 ListOngoingJobs = confirmed => new StudyLogFile(node.Data).ReadOrThrow().Studies
                     .Where(study => study.FindVerdict(confirmed) is Verdict.Approved or Verdict.Pending)
-                    .SelectMany(study => study.ListAllJobs()).Select(job => job.Hash),
+                    .SelectMany(study => study.Jobs).Select(job => job.Name),
             };
         var datasets = node.Settings.Datasets
             .Select(dataset => dataset with { Source = dataset.Source with { MayQuote = isOnScreen } });

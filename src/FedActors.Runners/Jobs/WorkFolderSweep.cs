@@ -57,7 +57,7 @@ internal sealed class WorkFolderSweep : IAsyncDisposable
     }
 
     private bool BelongsToOngoingStudy(string folder, DateTimeOffset confirmed) =>
-        _settings.ListOngoingJobs(confirmed).Select(WorkFolder.Name).Contains(Path.GetFileName(folder));
+        _settings.ListOngoingJobs(confirmed).Intersect(JobFolders.ListJobNames(folder)).Any();
 
     private async Task CleanAsync(string folder, DateTime now)
     {

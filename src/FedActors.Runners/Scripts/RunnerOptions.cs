@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
 
@@ -19,8 +18,8 @@ public sealed record RunnerOptions(ImmutableArray<PythonEnvironment> Environment
     /// time.</summary>
     public Func<DateTimeOffset, DateTimeOffset> ConfirmTime { get; init; } = now => now;
 
-    /// <summary>The hashes of the jobs whose studies have not ended by this time. Their folders are kept.</summary>
-    public Func<DateTimeOffset, IEnumerable<Digest>> ListOngoingJobs { get; init; } = _ => [];
+    /// <summary>The full names of the jobs whose studies have not ended by this time. Their folders stay.</summary>
+    public Func<DateTimeOffset, IEnumerable<string>> ListOngoingJobs { get; init; } = _ => [];
 
     /// <summary>The path of a file that has travelled with a job of a study.</summary>
     public Func<string, AttachedFile, string> LocateFile { get; init; } = (_, _) => "";

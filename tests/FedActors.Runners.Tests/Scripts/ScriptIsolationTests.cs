@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text.Json;
 using FedActors.Datasets.Faults;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
@@ -92,6 +93,40 @@ public sealed class ScriptIsolationTests : IDisposable
             """));
 
         Assert.That(await RunAsync(trainer, Job, cancellationToken), Is.EqualTo(3));
+    }
+
+    [Test]
+    public async Task A_detached_child_ends_with_its_script_without_the_nodes_help(CancellationToken cancellationToken)
+    {
+        var child = $"sleep\0{Random.Shared.Next(1_000_000, 9_000_000)}";
+        var ended = Path.Combine(Folder, JobFolders.Name(Job), "end");
+        await using var trainer = Open(Write($$"""
+            subprocess.Popen({{JsonSerializer.Serialize(child.Split('\0'))}}, start_new_session=True)
+            os.mkfifo(task.folder / "end")
+            threading.Thread(target=lambda: ((task.folder / "end").read_text(), os._exit(0))).start()
+            return 1
+            """));
+        await RunAsync(trainer, Job, cancellationToken);
+        Assert.That(IsChildAlive(), Is.True);
+
+        await File.WriteAllTextAsync(ended, "", cancellationToken);
+
+        Assert.That(IsChildAlive, Is.False.After(20_000, 20));
+
+        bool IsChildAlive() =>
+            ProcessStatus.ListIds().Any(id => ReadCommand(id).StartsWith(child, StringComparison.Ordinal));
+
+        static string ReadCommand(int id)
+        {
+            try
+            {
+                return File.ReadAllText($"/proc/{id}/cmdline");
+            }
+            catch (IOException)
+            {
+                return "";
+            }
+        }
     }
 
     [Test]

@@ -237,7 +237,7 @@ public sealed class SeveralJobsTests
             ProgramsAtOnce = atOnce,
             ReadFile = (_, _) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Scripts", "trainer.py")),
             ConfirmTime = now => confirmed ?? now,
-            ListOngoingJobs = now => now < studyEnd ? [Small.Hash] : [],
+            ListOngoingJobs = now => now < studyEnd ? [Small.Context.Name] : [],
         };
         var gpus = new GpuPool([.. Enumerable.Range(0, cards)], _disk.Folder);
         var trainers = new HospitalTrainers(programs, _clock) { Gpus = gpus };

@@ -34,6 +34,14 @@ internal static class JobFolders
         return jobs.GetFiles($"*{Used}").Max(mark => (DateTime?)mark.LastWriteTimeUtc);
     }
 
+    /// <summary>The full names of the jobs that have a folder in a workspace.</summary>
+    public static IEnumerable<string> ListJobNames(string workspace)
+    {
+        var jobs = new DirectoryInfo(Path.Combine(workspace, Jobs));
+        var marks = jobs.Exists ? jobs.GetFiles($"*-*{Used}") : [];
+        return marks.Select(mark => mark.Name[..mark.Name.LastIndexOf('-')]);
+    }
+
     /// <summary>Creates the job's folder if necessary, and keeps it for at least 30 more days.</summary>
     public static void Use(string workspace, string name, DateTimeOffset now)
     {
