@@ -336,6 +336,7 @@ class Result(Model):
         patient: str | None = None,
         files: PathLike | None = None,
         out: PathLike | None = None,
+        force: bool = False,
     ) -> AdaptedModel:
         """Fits the model to one hospital's patients on this machine, as ``fedactors adapt`` does. Nothing is sent.
 
@@ -344,10 +345,11 @@ class Result(Model):
         :param patient: The patient ID column. Default: ``patient`` if present, otherwise each row is one patient.
         :param files: As in ``predict``.
         :param out: The folder for the adapted model. Default: a new one beside this result.
+        :param force: Whether to replace a result or another model in that folder.
         :raises JobError: the model cannot be adapted, or there are too few patients.
         """
         frame = _frames.assign_roles(frame, None, patient)
-        request = {**self._create_request(frame, files), "participant": participant}
+        request = {**self._create_request(frame, files), "participant": participant, "force": force}
         if out is not None:
             request["out"] = locate(out)
         return AdaptedModel(call("notebook", "adapt", request=request), self._shared)

@@ -380,13 +380,16 @@ def write_study(
     folder: PathLike,
     dictionary: Settings | None = None,
     identity: PathLike | None = None,
+    *,
+    force: bool = False,
 ) -> Path:
     """Writes a plan as files for the command line, and returns the path of ``study.conf``.
 
     :param dictionary: Default: that of the hospitals. With your own, no hub is needed, and the plan names its people.
+    :param force: Whether to replace files with different content.
     :raises JobError: the plan has errors, or a file already exists with different content.
     """
-    return _write_plan(plan, {"folder": locate(folder)}, dictionary, identity)
+    return _write_plan(plan, {"folder": locate(folder), "force": force}, dictionary, identity)
 
 
 def dossier(
@@ -394,16 +397,21 @@ def dossier(
     file: PathLike = "dossier.html",
     dictionary: Settings | None = None,
     identity: PathLike | None = None,
+    *,
+    force: bool = False,
 ) -> Path:
-    """Writes a new HTML page with the facts for a data protection impact assessment, and returns its path.
+    """Writes an HTML page with the facts for a data protection impact assessment, and returns its path.
 
     :param dictionary: As in ``write_study``. If the plan is a file, this is one too.
+    :param force: Whether to replace a file with different content.
     """
     if isinstance(plan, Mapping):
-        return _write_plan(plan, {"dossier": locate(file)}, dictionary, identity)
+        return _write_plan(plan, {"dossier": locate(file), "force": force}, dictionary, identity)
     if isinstance(dictionary, Mapping):
         raise TypeError("The dictionary of a study's file must be a file too.")
     option = [] if dictionary is None else ["--dictionary", locate(dictionary)]
+    if force:
+        option.append("--force")
     return Path(call("study", "dossier", locate(plan), "--out", locate(file), *option)["file"])
 
 

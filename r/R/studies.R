@@ -37,16 +37,16 @@ fa_report <- function(study) {
   structure(list(page = answer$page, results = results, failures = failures), class = "fa_report")
 }
 
-fa_write_study <- function(plan, folder, dictionary = NULL, identity = NULL) {
+fa_write_study <- function(plan, folder, dictionary = NULL, identity = NULL, force = FALSE) {
   if (is.character(plan)) refuse("This plan is a file already.")
-  write_plan(plan, list(folder = locate(folder)), dictionary, identity)
+  write_plan(plan, list(folder = locate(folder), force = force), dictionary, identity)
 }
 
-fa_dossier <- function(plan, file = "dossier.html", dictionary = NULL, identity = NULL) {
-  if (!is.character(plan)) return(write_plan(plan, list(dossier = locate(file)), dictionary, identity))
+fa_dossier <- function(plan, file = "dossier.html", dictionary = NULL, identity = NULL, force = FALSE) {
+  if (!is.character(plan)) return(write_plan(plan, list(dossier = locate(file), force = force), dictionary, identity))
   if (is.list(dictionary)) refuse("The dictionary of a study's file must be a file too.")
   option <- if (!is.null(dictionary)) c("--dictionary", locate(dictionary))
-  invisible(call_program(c("study", "dossier", locate(plan), "--out", locate(file), option))$file)
+  invisible(call_program(c("study", "dossier", locate(plan), "--out", locate(file), option, if (force) "--force"))$file)
 }
 
 fa_verify <- function(x, fingerprint) {

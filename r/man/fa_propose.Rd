@@ -18,8 +18,9 @@ fa_dictionary(dataset, identity = NULL)
 fa_mock(dictionary, patients = 1000, hospitals = 5)
 fa_propose(plan, identity = NULL, out = "out")
 fa_amend(plan, reason, identity = NULL, out = "out")
-fa_write_study(plan, folder, dictionary = NULL, identity = NULL)
-fa_dossier(plan, file = "dossier.html", dictionary = NULL, identity = NULL)
+fa_write_study(plan, folder, dictionary = NULL, identity = NULL, force = FALSE)
+fa_dossier(plan, file = "dossier.html", dictionary = NULL, identity = NULL,
+           force = FALSE)
 fa_approvals(study)
 fa_report(study)
 fa_verify(x, fingerprint)
@@ -33,7 +34,8 @@ fa_unlock(passphrase, identity = NULL)
   \item{dictionary}{A list as from \code{fa_dictionary}, or a file. If \code{fa_write_study} and \code{fa_dossier}
     are given one, they work without a hub, but the plan must list its \code{people}.}
   \item{folder}{The destination for \file{study.conf}, the dictionary, and a file for each job.}
-  \item{file}{The new HTML page with the facts for a data protection impact assessment.}
+  \item{file}{The HTML page with the facts for a data protection impact assessment.}
+  \item{force}{Whether to replace files with different content.}
   \item{patients, hospitals}{The number of synthetic patients and hospitals. \code{hospitals} can also be their names.}
   \item{plan}{A list with all keys of the study, or a file. \code{people} defaults to you. \code{jobs} is a list, whose
     names become those of the jobs. A simulation result can stand in for its job, even where another job uses its model.

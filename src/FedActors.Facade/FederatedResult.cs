@@ -15,7 +15,7 @@ using FedActors.Statistics.Evaluation.Measures;
 namespace FedActors;
 
 /// <summary>The outcome of a simulated or real job, including any model. It is held in memory until you
-/// <see cref="Save"/> it, and is safe to use from several threads.</summary>
+/// <see cref="Save(string)"/> it, and is safe to use from several threads.</summary>
 public sealed class FederatedResult
 {
     private readonly Dictionary<string, byte[]> _files;
@@ -58,7 +58,7 @@ public sealed class FederatedResult
     /// <summary>The content of <c>result.json</c>: coefficients, tables, methods and the privacy guarantee.</summary>
     public JobResult Details { get; }
 
-    /// <summary>Loads a result that <see cref="Save"/>, the command line, Python or R has written.</summary>
+    /// <summary>Loads a result that <see cref="Save(string)"/>, the command line, Python or R has written.</summary>
     /// <param name="folder">The folder that contains <c>result.json</c>.</param>
     /// <exception cref="FedActorsException">The folder has no result, or its files cannot be read.</exception>
     public static FederatedResult Load(string folder)
@@ -69,13 +69,18 @@ public sealed class FederatedResult
 
     /// <summary>Writes the same files as the command line, including <c>result.json</c>, <c>report.html</c>, any
     /// signatures, and <c>model.onnx</c> for a built-in model.</summary>
-    /// <param name="folder">Created if necessary. Any earlier result in it is replaced.</param>
-    /// <exception cref="FedActorsException">A file cannot be written, or would replace one that does not belong to a
-    /// result.</exception>
-    public void Save(string folder)
+    /// <param name="folder">Created if necessary. A saved simulation or the same job's result in it is replaced.</param>
+    /// <exception cref="FedActorsException">A file cannot be written, or would replace another job's signed result or a
+    /// file that <see cref="Save(string)"/> did not write.</exception>
+    public void Save(string folder) => Save(folder, force: false);
+
+    /// <inheritdoc cref="Save(string)"/>
+    /// <param name="folder">Created if necessary.</param>
+    /// <param name="force">Whether to replace any other result, and any file with the same name.</param>
+    public void Save(string folder, bool force)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(folder);
-        new ResultFolder(folder).WriteFiles(_files);
+        new ResultFolder(folder) { Force = force }.WriteFiles(_files);
     }
 
     /// <summary>Applies the model to new patients, in this process.</summary>

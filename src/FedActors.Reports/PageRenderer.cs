@@ -47,6 +47,9 @@ public static class PageRenderer
     /// <summary>A hospital's page about its own images.</summary>
     public static string Render(LocalImageEvaluation view) => Render<ImagesReport>(view);
 
+    /// <summary>Whether a page was rendered from a <see cref="LocalImageEvaluation"/>.</summary>
+    public static bool IsImagesReport(string html) => html.Contains(": your images</title>", StringComparison.Ordinal);
+
     /// <summary>The model card of an adapted model.</summary>
     public static string Render(AdaptedModel view) => Render<AdaptedCard>(view);
 

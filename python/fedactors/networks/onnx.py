@@ -11,6 +11,7 @@ from .._extras import optional_imports
 
 with optional_imports():
     import onnx
+    from google.protobuf.message import DecodeError
     from onnx import helper, numpy_helper
 
     from ._graph import Node, Program
@@ -51,12 +52,17 @@ _ATTRIBUTES = {
 }
 
 
-def write_onnx(source: str | os.PathLike[str], target: str | os.PathLike[str]) -> None:
+def write_onnx(source: str | os.PathLike[str], target: str | os.PathLike[str], *, force: bool = False) -> None:
     """Converts a result's ``model.safetensors``.
 
     The ONNX model takes a batch of one row: each image under its column's name, and then the scaled ``terms``.
     Its ``output`` has the logits, or the value.
+
+    :param force: Whether to replace a file that this function did not write.
+    :raises FileExistsError: the target is such a file.
     """
+    if not force and os.path.exists(target) and not _is_replaceable(target):
+        raise FileExistsError(f"{target} is not a network that write_onnx wrote. To replace it, pass force=True.")
     writer = _Writer()
     with open(source, "rb") as stream:
         file = NetworkFile(stream)
@@ -73,6 +79,16 @@ def write_onnx(source: str | os.PathLike[str], target: str | os.PathLike[str]) -
     inputs = [helper.make_tensor_value_info(names[node], _FLOAT, node.shape) for node in network.inputs]
     graph = helper.make_graph(writer.nodes, "network", inputs, [helper.make_tensor_value_info("output", _FLOAT, shape)])
     onnx.save(helper.make_model_gen_version(graph, opset_imports=[helper.make_opsetid("", 20)]), target)
+
+
+def _is_replaceable(target: str | os.PathLike[str]) -> bool:
+    if os.path.getsize(target) == 0:
+        return True
+    try:
+        graph = onnx.load(os.fspath(target), load_external_data=False).graph
+    except DecodeError:
+        return False
+    return graph.name == "network" and any("#0" in node.output for node in graph.node)
 
 
 class _Writer:

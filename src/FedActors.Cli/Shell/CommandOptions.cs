@@ -31,6 +31,9 @@ public static class CommandOptions
         return option;
     }
 
+    public static Option<bool> Force() =>
+        Switch("--force", "Replaces existing files even if they are not this command's earlier output.");
+
     public static Option<string?> DataFolder() =>
         Optional<string?>("--data", "DIR", "The folder of the job's data files. Default: the job file's folder.");
 

@@ -1,4 +1,3 @@
-using System.Text;
 using FedActors.Analyses;
 using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
@@ -22,7 +21,7 @@ public static class StudyDossier
 
     /// <param name="dictionary">A file; null for those of the planned jobs, or else the one beside the study.</param>
     /// <exception cref="FaultException">A file has faults, or the document cannot be written.</exception>
-    public static void Write(string study, string? dictionary, string output)
+    public static void Write(string study, string? dictionary, string output, bool force = false)
     {
         var plan = StudyFile.Read(study);
         var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
@@ -31,12 +30,12 @@ public static class StudyDossier
         var columns = dictionary is null && ofJobs.Count > 0
             ? new DataDictionary(ofJobs)
             : DictionaryFile.Read(dictionary ?? beside, DictionarySection.Read);
-        Write(plan, columns, output);
+        Write(plan, columns, output, force);
     }
 
     /// <param name="output">The path of the HTML file to write.</param>
     /// <exception cref="FaultException">The study is invalid, or the document cannot be written.</exception>
-    public static void Write(StudyPlan plan, DataDictionary columns, string output)
+    public static void Write(StudyPlan plan, DataDictionary columns, string output, bool force)
     {
         if (Path.GetExtension(output).ToLowerInvariant() is not (".html" or ".htm"))
             throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The dossier is an HTML page.", output,
@@ -48,6 +47,6 @@ public static class StudyDossier
             .Select(job => job.Context.Privacy.AssumedColluders).Append(DefaultColluders).Min();
         var access = new AccessLevelText(plan, planned, StudyAccess.DefaultMinCount, colluders);
         var description = new StudyDescription(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
-        OutputFile.Write(output, Encoding.UTF8.GetBytes(PageRenderer.Render<DossierPage>(description)));
+        OutputFile.WriteDraft(output, force, PageRenderer.Render<DossierPage>(description));
     }
 }

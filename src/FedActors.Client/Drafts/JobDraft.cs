@@ -52,20 +52,18 @@ public sealed class JobDraft
     public OrderedDictionary<string, string> Questions { get; } = [];
 
     /// <summary>Writes a new job file and, beside it, its dictionary. Then says what to do next.</summary>
-    /// <exception cref="FaultException">FA-3001: one of the files exists, or cannot be written.</exception>
-    public static void Write(string path, TableProfile profile, TargetDraft target, ProgressLog progress)
+    /// <exception cref="FaultException">FA-3001: a path holds another file, or cannot be written.</exception>
+    public static void Write(string path, TableProfile profile, TargetDraft target, ProgressLog progress, bool force)
     {
         var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
         var dictionary = Path.ChangeExtension(path, ".dictionary.conf");
-        OutputFile.RequireNew(path);
-        OutputFile.RequireNew(dictionary);
         var query = profile.DraftQuery(folder);
         var source = profile.GetSourceRelativeTo(folder);
         var draft = new JobDraft(query, target, source);
-        using (var file = OutputFile.Create(path))
-            file.Write(draft.WriteJob(ChooseName(path), Path.GetFileName(dictionary)));
-        using (var file = OutputFile.Create(dictionary))
-            file.Write(draft.WriteDictionary());
+        var dictionaryText = draft.WriteDictionary();
+        OutputFile.RequireUnchanged(dictionary, force, dictionaryText);
+        OutputFile.WriteDraft(path, force, draft.WriteJob(ChooseName(path), Path.GetFileName(dictionary)));
+        OutputFile.WriteDraft(dictionary, force, dictionaryText);
 
         foreach (var question in draft.Questions.Values)
             progress.Note(question);

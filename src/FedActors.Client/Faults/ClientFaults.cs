@@ -9,9 +9,10 @@ public static class ClientFaults
     /// <remedy>Check the path. Relative paths are resolved from the current folder.</remedy>
     public static readonly FaultNumber JobFileMissing = new(1001, ExitCode.BadInput);
 
-    /// <summary>The results folder already contains a run whose job, settings or patients differ, and FedActors does
-    /// not mix runs.</summary>
-    /// <remedy>Choose another folder with <c>--out</c>, or replace the old run with <c>--fresh</c>.</remedy>
+    /// <summary>The output folder contains another job's result, files that this command did not write, or a simulated
+    /// training whose settings or patients differ.</summary>
+    /// <remedy>Choose another folder with <c>--out</c>. To replace an earlier simulated training, add <c>--fresh</c>,
+    /// and to replace anything else, add <c>--force</c>.</remedy>
     public static readonly FaultNumber OutputHoldsAnotherJob = new(3003, ExitCode.BadInput);
 
     /// <summary>A result file is missing or does not match what the hospitals signed.</summary>

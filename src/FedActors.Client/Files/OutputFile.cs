@@ -2,15 +2,36 @@ using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Files;
 
-/// <summary>Writes the files that a person has asked for, and explains a failure.</summary>
+/// <summary>Writes the files that a person has asked for, protects their other files, and explains a failure.</summary>
 public static class OutputFile
 {
-    /// <exception cref="FaultException">FA-3001: the file exists.</exception>
-    public static void RequireNew(string path)
+    /// <summary>What to do if an output would replace something else.</summary>
+    public const string ForceAdvice =
+        "Choose a different name. To replace it, add --force, or set force to true in Python, R or C#.";
+
+    /// <summary>Refuses to replace a file, unless the same command wrote it or the user insists.</summary>
+    /// <param name="isOwn">Reads the existing file, and says whether it is the command's earlier output.</param>
+    /// <exception cref="FaultException">FA-3001: the path holds another file.</exception>
+    public static void RequireOwn(string path, bool force, Func<bool> isOwn)
     {
-        if (File.Exists(path))
-            throw new FaultException(new Fault(FileFaults.OutputUnwritable, "The file already exists.", path,
-                "Choose a different name, or delete the file."));
+        if (!force && File.Exists(path) && !IsReplaceable(path, isOwn))
+            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
+                "The file already exists, and is not this command's unchanged output.", path, ForceAdvice));
+    }
+
+    /// <summary>For a file that people edit afterwards. Only the same content shows that nothing would be lost.
+    /// </summary>
+    /// <inheritdoc cref="RequireOwn" path="/exception"/>
+    public static void RequireUnchanged(string path, bool force, string text) =>
+        RequireOwn(path, force, () => File.ReadAllText(path) == text);
+
+    /// <summary>Writes a file that people edit afterwards. See <see cref="RequireUnchanged"/>.</summary>
+    /// <exception cref="FaultException">FA-3001: the path holds another file, or cannot be written.</exception>
+    public static void WriteDraft(string path, bool force, string text)
+    {
+        RequireUnchanged(path, force, text);
+        using var file = Create(path);
+        file.Write(text);
     }
 
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
@@ -46,4 +67,18 @@ public static class OutputFile
 
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
     public static void Write(string path, byte[] content) => Write(path, () => File.WriteAllBytes(path, content));
+
+    private static bool IsReplaceable(string path, Func<bool> isOwn)
+    {
+        try
+        {
+            // An empty file has nothing to lose, and neither has a device or a pipe, such as /dev/stdout.
+            var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
+            return !file.Exists || file.Length == 0 || isOwn();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FaultException)
+        {
+            return false;
+        }
+    }
 }

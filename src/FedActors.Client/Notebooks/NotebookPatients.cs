@@ -89,7 +89,7 @@ public static class NotebookPatients
         // Each model and table get a folder of their own, so that a second call never changes the first one's model.
         var content = new CanonicalWriter("FA/adapted/v1").Text(model.Sha256).Digest(frame.Hash()).ToDigest();
         var path = request.Out ?? ContentBasedName.Write($"{request.Folder}-adapted", content);
-        var folder = new AdaptationFolder(path);
+        var folder = new AdaptationFolder(path, request.Force);
         var patients = new TablePredictor(model, frame.ToSource(), [], readsTarget: true, cancellationToken);
         var summary = folder.Adapt(model, patients, request.Participant);
         foreach (var note in patients.RowNotes.Concat(summary.Notes))

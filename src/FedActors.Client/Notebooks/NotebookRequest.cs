@@ -47,6 +47,9 @@ public sealed record NotebookRequest
     /// <summary>For <c>write</c>: the new dossier. Null to write the study's files into <see cref="Folder"/>.</summary>
     public string? Dossier { get; init; }
 
+    /// <summary>For <c>write</c> and <c>adapt</c>: as the option <c>--force</c>.</summary>
+    public bool Force { get; init; }
+
     /// <summary>The folder below which results go. For <c>predict</c> and <c>adapt</c>, the model's folder.
     /// </summary>
     public string Folder { get; init; } = "out";

@@ -62,8 +62,9 @@ public sealed class RemoteStudy(HubEndpoint hub, ProgressLog progress, AnalysisC
     {
         await _researcher.AwaitAsync(submitted, cancellationToken);
         var folder = GetResultFolder(request, submitted.Job);
-        return new NotebookResult(
-            await ResultExport.ExportAsync(hub, submitted.Job, folder, progress, cancellationToken), folder);
+        var result =
+            await ResultExport.ExportAsync(hub, submitted.Job, folder, progress, force: false, cancellationToken);
+        return new NotebookResult(result, folder);
     }
 
     /// <summary>The folder for a job or a study. Two federations can have the same names, so each has a folder.

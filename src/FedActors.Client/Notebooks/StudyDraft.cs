@@ -57,7 +57,7 @@ public sealed class StudyDraft
     /// <returns>The path of the study's file.</returns>
     /// <inheritdoc cref="Compile(ImmutableArray{DeclaredColumn})" path="/param"/>
     /// <exception cref="FaultException">FA-3001: a file exists with another content, or cannot be written.</exception>
-    public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress)
+    public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress, bool force)
     {
         var entries = CompileJobs(columns, _jobs, AnalysisCatalog.BuiltIn);
         var plan = WithJobs(entries);
@@ -69,7 +69,7 @@ public sealed class StudyDraft
         files[StudyFileName] = FormatStudyFile(files.Keys);
         files[DictionaryFile.DefaultName] =
             HoconWriter.Write(new JsonObject { [DictionaryFile.Key] = DictionaryFile.Describe(columns) });
-        OutputFile.Write(folder, () => WriteAll(folder, files));
+        OutputFile.Write(folder, () => WriteAll(folder, files, force));
 
         var path = Path.GetFullPath(Path.Combine(folder, StudyFileName));
         foreach (var job in plan.Jobs.ExceptBy(StudyFile.Read(path).Jobs.Select(job => job.Hash), job => job.Hash))
@@ -87,16 +87,12 @@ public sealed class StudyDraft
         _ => [NotebookRequest.ReadJob(jobs)],
     };
 
-    // Never overwrites a file with different content, because the user may have edited it. Repeating the same call is
-    // harmless.
-    private static void WriteAll(string folder, Dictionary<string, string> files)
+    // Checks all files first, so that a refusal changes none.
+    private static void WriteAll(string folder, Dictionary<string, string> files, bool force)
     {
         var texts = files.ToDictionary(file => Path.Combine(folder, file.Key), file => file.Value);
         foreach (var (path, text) in texts)
-        {
-            if (File.Exists(path) && File.ReadAllText(path) != text)
-                OutputFile.RequireNew(path);
-        }
+            OutputFile.RequireUnchanged(path, force, text);
         foreach (var (path, text) in texts)
             File.WriteAllText(path, text);
     }

@@ -29,6 +29,14 @@ public sealed class FederationOffice(CertificateAuthority authority)
         string folder, string federation, string[] hubs, Func<string?> choosePassphrase, TimeProvider clock) =>
         new(CertificateAuthority.Init(folder, federation, ParseHubs(hubs), choosePassphrase(), clock));
 
+    /// <summary>Call this before the office changes anything, so that a refusal leaves it as it was.</summary>
+    /// <exception cref="FaultException">FA-3001: an invitation would replace another kind of file.</exception>
+    public static void RequireOwnInvitations(IEnumerable<string> names, string folder, bool force)
+    {
+        foreach (var path in names.Select(name => CertificateAuthority.LocateInvitation(folder, name)))
+            OutputFile.RequireOwn(path, force, () => InvitationFile.Read(path).Name.Length > 0);
+    }
+
     /// <summary>Writes the hub's invitation into a folder, and returns its path.</summary>
     public string InviteHub(string folder) =>
         Invite([HubName], Role.Hub, folder, CertificateAuthority.InvitationDays)[0];

@@ -13,8 +13,10 @@ public static class MembersFileTransfer
 {
     /// <summary>Writes the requests to join into a file, and returns the names of their members.</summary>
     /// <exception cref="FaultException">The hub cannot be reached, or the file cannot be written.</exception>
-    public static async Task<List<string>> PullAsync(HubEndpoint hub, string path, CancellationToken cancellationToken)
+    public static async Task<List<string>> PullAsync(
+        HubEndpoint hub, string path, bool force, CancellationToken cancellationToken)
     {
+        OutputFile.RequireOwn(path, force, () => JoinRequest.ReadAll(path).All(request => request.Key is not null));
         var listing =
             await OperatorClient.AskAsync<RequestListing>(hub, new OperatorRequest.PullRequests(), cancellationToken);
         OutputFile.Write(path, () => File.WriteAllBytes(path, MembershipJson.Write(listing.Requests)));

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using FedActors.Client.Faults;
 using FedActors.Learning.Adaptation;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
@@ -14,19 +13,19 @@ namespace FedActors.Client.Results;
 /// <summary>The folder that <c>fedactors adapt</c> writes.</summary>
 public sealed class AdaptationFolder
 {
-    private const string SummaryFile = "adaptation.json";
+    public const string SummaryFile = "adaptation.json";
 
     private readonly string _path;
+    private readonly FolderClaim _adapted;
+    private readonly FolderClaim _own;
 
     /// <exception cref="FaultException">FA-3003: an adaptation would replace another model or result there.</exception>
-    public AdaptationFolder(string path)
+    public AdaptationFolder(string path, bool force)
     {
         _path = path;
-        var holdsModel = File.Exists(Locate("model.json")) || File.Exists(Path.Combine(Own, "model.json"));
-        if (File.Exists(Locate("result.json")) || holdsModel && !File.Exists(Locate(SummaryFile)))
-            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                "The folder contains the result of a job. The adapted model must not replace it.", path,
-                "Specify a different folder with --out."));
+        var isAdaptation = File.Exists(Locate(SummaryFile)) && !File.Exists(Locate("result.json"));
+        _adapted = new FolderClaim(path, isAdaptation, force);
+        _own = new FolderClaim(Own, isAdaptation && !File.Exists(Path.Combine(Own, "result.json")), force);
     }
 
     /// <summary>The folder of the hospital's own model.</summary>
@@ -77,10 +76,10 @@ public sealed class AdaptationFolder
     private void Write(AdaptedModel adaptation)
     {
         // The summary comes first, because it marks the folder as that of an adaptation.
-        var folder = new ResultFolder(_path);
+        var folder = _adapted.Take();
         folder.WriteText(SummaryFile, $"{Describe(adaptation.Summary).ToJsonString(MetricsJson.Indented)}\n");
         folder.WriteModel(adaptation.Adapted);
-        new ResultFolder(Own).WriteModel(adaptation.Own);
+        _own.Take().WriteModel(adaptation.Own);
         folder.WriteText(Path.GetFileName(Card), PageRenderer.Render(adaptation));
     }
 

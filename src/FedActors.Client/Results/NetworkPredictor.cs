@@ -58,10 +58,11 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
     /// its own, as in <c>answers-07-scan.nii.gz</c>.</param>
     /// <returns>For each row, the name of its file, or null if it has no prediction.</returns>
     /// <exception cref="FaultException">FA-3001: a file cannot be written.</exception>
-    public async Task<string?[]> WriteMasksAsync(string tablePath, CancellationToken cancellationToken)
+    public async Task<string?[]> WriteMasksAsync(string tablePath, bool force, CancellationToken cancellationToken)
     {
         await using var local = OpenRunner(note: _ => { });
         OutputFile.Write(tablePath, () => new FileInfo(tablePath).Directory?.Create());
+        var earlierTable = new Lazy<string>(() => File.Exists(tablePath) ? File.ReadAllText(tablePath) : "");
         var names = new string?[Masks.Length];
         foreach (var (row, mask) in Masks.Index())
         {
@@ -70,6 +71,9 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
             var file = await local.Runner.EncodeMaskAsync(mask.Probabilities, mask.Grid, cancellationToken);
             var number = $"{row + 1}".PadLeft($"{Masks.Length}".Length, '0');
             var path = $"{Path.ChangeExtension(tablePath, null)}-{number}-{GetStem(mask.ImageName)}{file.Extension}";
+            // An interrupted command has written masks, but no table that lists them.
+            OutputFile.RequireOwn(path, force, () => File.ReadAllBytes(path).SequenceEqual(file.Content)
+                || earlierTable.Value.Contains(Path.GetFileName(path), StringComparison.Ordinal));
             OutputFile.Write(path, () => File.WriteAllBytes(path, file.Content));
             names[row] = Path.GetFileName(path);
         }

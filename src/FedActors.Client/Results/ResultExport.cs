@@ -16,17 +16,22 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// <summary>The graphs and frozen weights of a trained network; otherwise empty.</summary>
     public ReadOnlyMemory<byte> Graph { get; init; }
 
+    /// <summary>Whether the export may replace files that are not from the same job.</summary>
+    public bool Force { get; init; }
+
     /// <summary>Fetches a job's result from the hub, decrypts and checks it, and writes its files into a folder.
     /// </summary>
     /// <returns>The result. If a hospital has since replaced its data, it has an extra warning, which the signed result
     /// does not contain.</returns>
     /// <exception cref="FaultException">The job has no result, or as for <see cref="Write"/>.</exception>
     public static async Task<JobResult> ExportAsync(
-        HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancellationToken)
+        HubEndpoint hub, string job, string folder, ProgressLog progress, bool force,
+        CancellationToken cancellationToken)
     {
-        new ResultFolder(folder).ThrowIfHoldsSimulation();
         var decrypted = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
         var result = decrypted.RequireResult();
+        // A refusal should come before a long download.
+        FolderClaim.ForExport(folder, decrypted.Evidence.Claim, force);
         GlobalModel? weights = null;
         if (result.WeightsSha256 is not null)
         {
@@ -36,7 +41,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         var study =
             (await OperatorClient.FetchStudyAsync(hub, decrypted.Evidence.Claim.Study.Plan.Name, cancellationToken))
                 .DisplayDetails;
-        var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence);
+        var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence) { Force = force };
         var terms = decrypted.Evidence.Claim.Job.Terms;
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
         {
@@ -77,17 +82,11 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// computed another result.</exception>
     public void Write(string folder, ProgressLog progress)
     {
-        var files = new ResultFolder(folder);
-        files.WriteExport(JobResult.Parse(Result), Weights, Evidence, Graph);
-
-        // Nobody signs the reason for a missing signature, so only the terminal shows it.
-        var unsignedAnswers = Evidence.Answers.Where(answer => answer.Verdict == ResultVerdict.Unsigned).ToList();
-        var signedEvidence = Evidence with { Answers = Evidence.Answers.RemoveRange(unsignedAnswers) };
-        files.WriteSignatures(Result, new SignatureFile(signedEvidence));
+        FolderClaim.ForExport(folder, Evidence.Claim, Force).Take().WriteExport(Result, Weights, Evidence, Graph);
         if (Evidence.FindDispute() is { } dispute)
             throw new FaultException(dispute with { Where = folder });
 
-        foreach (var answer in unsignedAnswers)
+        foreach (var answer in Evidence.Answers.Where(answer => answer.Verdict == ResultVerdict.Unsigned))
             progress.Note(UntrustedText.Sanitize($"{answer.Hospital} has not signed the result. {answer.Detail}"));
         progress.Detail($"note: Anyone can verify the result of {Evidence.Claim.Job.Terms.FullName} offline: fedactors "
             + $"result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");

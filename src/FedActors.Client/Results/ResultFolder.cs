@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using FedActors.Client.Faults;
+using FedActors.Client.Files;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Learning.Export;
 using FedActors.Learning.Newton;
+using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Reports;
@@ -36,6 +38,44 @@ public sealed class ResultFolder(string path)
     /// <summary>The names of a model's files.</summary>
     public static readonly ImmutableArray<string> ModelFiles =
         ["model.json", "model.safetensors", "model.onnx", ModelCard];
+
+    /// <summary>The files whose names do not depend on the result.</summary>
+    public static readonly ImmutableArray<string> ReservedNames =
+    [
+        "result.json", "report.html", "summary.json", "rounds.jsonl", SignatureFile.Name, OutdatedMarkerFile,
+        AdaptationFolder.SummaryFile, .. ModelFiles,
+    ];
+
+    /// <summary>Whether a table or a figure may replace a file that belongs to no result.</summary>
+    public bool Force { get; init; }
+
+    /// <summary>Whether the folder holds the result of a simulation.</summary>
+    public bool HoldsUnsignedResult => !Contains(SignatureFile.Name) && FindResult() is not null;
+
+    public bool Contains(string name) => Path.Exists(GetPath(name));
+
+    /// <summary>What <c>signatures.json</c> says, unchecked; null if it is missing or damaged.</summary>
+    public ResultClaim? FindSignedClaim()
+    {
+        try
+        {
+            return new ResultFolderVerifier(path).ReadSignatures().Evidence.Claim;
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Whether the folder holds the signed result of any run of this job.</summary>
+    public bool HoldsExport(Digest federation, string study, string job)
+    {
+        if (FindSignedClaim() is not { } claim)
+            return false;
+        var terms = claim.Job.Terms;
+        return claim.Study.Federation == federation && terms.Study == study
+            && JobRun.Parse(terms.Name).Job == JobRun.Parse(job).Job;
+    }
 
     /// <summary>Reads the model of a training, of an adaptation or of a regression.</summary>
     /// <param name="path">A folder, or its <c>model.json</c>.</param>
@@ -73,45 +113,55 @@ public sealed class ResultFolder(string path)
 
     /// <summary>Writes <c>result.json</c>, its tables as CSV, its figures as SVG, and the model of a regression.
     /// </summary>
-    /// <exception cref="FaultException">FA-3001: a file could not be written. FA-3003: a table would replace a file
-    /// that is not from a result.</exception>
-    public void WriteResult(JobResult result)
+    /// <param name="signatures">Null for a simulation.</param>
+    /// <exception cref="FaultException">FA-3001: a file could not be written. FA-3003: a table or a figure would
+    /// replace a file that is not from a result.</exception>
+    public void WriteResult(JobResult result, SignatureFile? signatures = null)
     {
         var tables = CsvTables.List(result).ToDictionary(CsvTables.GetFileName);
+        var figures = Figures.List(result).Select(figure => (Name: GetFileName(figure), PageRenderer.Render(figure)))
+            .ToList();
         var previousFiles = ListResultFiles(FindResult(), withModel: result.WeightsSha256 is null);
-        foreach (var (name, table) in tables)
+        foreach (var (name, table) in tables.Where(table => IsUnknown(table.Key)))
         {
-            if (File.Exists(GetPath(name)) && !previousFiles.Contains(name) && !ContainsTableFile(table))
+            if (!ContainsTableFile(table))
+                throw CreateForeignFileFault(name);
+        }
+        foreach (var (name, picture) in figures.Where(figure => IsUnknown(figure.Name)))
+        {
+            if (!Read(name, text => text == picture))
                 throw CreateForeignFileFault(name);
         }
         previousFiles.ForEach(name => TryDelete(GetPath(name)));
-        TryDelete(GetPath(SignatureFile.Name));
+        // With the signatures written first, a second export recognises the files of an interrupted one.
+        if (signatures is not null)
+            Write(SignatureFile.Name, signatures.ToBytes());
         Write("result.json", result.ToBytes());
         foreach (var (name, table) in tables)
-            Write(name, Encoding.UTF8.GetBytes(CsvTables.ToCsv(table)));
-        foreach (var figure in Figures.List(result))
-            Write(GetFileName(figure), Encoding.UTF8.GetBytes(PageRenderer.Render(figure)));
+            WriteText(name, CsvTables.ToCsv(table));
+        foreach (var (name, picture) in figures)
+            WriteText(name, picture);
         if (RegressionModel.Find(result) is { } model)
             WriteModel(model);
+
+        bool IsUnknown(string name) => !Force && File.Exists(GetPath(name)) && !previousFiles.Contains(name);
     }
 
-    /// <summary>Writes all files of a federation's result. They follow from the arguments alone, so the
-    /// hospitals' signatures cover every word.</summary>
+    /// <summary>Writes all files of a federation's result. <c>result.json</c> gets exactly the signed bytes.</summary>
     /// <param name="weights">Null for a job without a model.</param>
-    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
-    /// <param name="evidence">Names the data; null to leave that out.</param>
     /// <param name="graph">As <see cref="TrainedModel.Graph"/>. The result has its SHA-256.</param>
-    public void WriteExport(
-        JobResult result, GlobalModel? weights, ResultEvidence? evidence = null, ReadOnlyMemory<byte> graph = default)
+    /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
+    public void WriteExport(byte[] signed, GlobalModel? weights, ResultEvidence evidence, ReadOnlyMemory<byte> graph)
     {
-        var description = evidence is null
-            ? DataDescription.None
-            : DataDescription.None with { Attribution = DescribeOrigin(evidence) };
-        ThrowIfHoldsSimulation();
-        WriteResult(result);
+        // Nobody signs the reason for a missing signature, so only the terminal shows it.
+        var signedAnswers = evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
+        var result = JobResult.Parse(signed);
+        WriteResult(result, new SignatureFile(evidence with { Answers = signedAnswers }));
+        Write("result.json", signed);
+        var description = DataDescription.None with { Attribution = DescribeOrigin(evidence) };
         if (weights is not null)
             WriteModel(TrainedModel.Read(result, weights) with { Graph = graph });
-        WriteReport(new ReportView(result, description), evidence?.Claim.Study.Plan);
+        WriteReport(new ReportView(result, description), evidence.Claim.Study.Plan);
     }
 
     /// <summary>Writes or deletes the file that marks an outdated result.</summary>
@@ -122,14 +172,6 @@ public sealed class ResultFolder(string path)
             TryDelete(GetPath(OutdatedMarkerFile));
         else
             Write(OutdatedMarkerFile, Encoding.UTF8.GetBytes($"{warning}\n"));
-    }
-
-    /// <summary>Adds the signatures to an export. <c>result.json</c> gets exactly the signed bytes.</summary>
-    /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
-    public void WriteSignatures(byte[] result, SignatureFile signatures)
-    {
-        Write("result.json", result);
-        Write(SignatureFile.Name, signatures.ToBytes());
     }
 
     /// <summary>Reads all files of the folder's result into memory, by name. Other files are ignored.</summary>
@@ -153,27 +195,36 @@ public sealed class ResultFolder(string path)
             "Specify a folder that contains result.json, and check that you can read it."));
     }
 
-    /// <summary>Writes what <see cref="ReadFiles"/> has read. It replaces an earlier result, but no other file.
-    /// </summary>
+    /// <summary>Writes what <see cref="ReadFiles"/> has read. It replaces a saved simulation or the same job's signed
+    /// result, but no other file.</summary>
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
     public void WriteFiles(IReadOnlyDictionary<string, byte[]> files)
     {
-        var previousFiles = FindResult() is { } previous ? ListAllFiles(previous) : [];
-        if (files.Keys.Except(previousFiles).FirstOrDefault(name => File.Exists(GetPath(name))) is { } foreign)
+        var signed = files.TryGetValue(SignatureFile.Name, out var bytes) ? SignatureFile.Parse(bytes) : null;
+        // Only the command line leaves a journal.
+        var isSavedSimulation = HoldsUnsignedResult && !Contains("state.db");
+        var claim = signed is null || isSavedSimulation
+            ? new FolderClaim(path, isSavedSimulation, Force)
+            : FolderClaim.ForExport(path, signed.Evidence.Claim, Force);
+        claim.Take();
+        var previousFiles = FindResult() is { } previous ? ListAllFiles(previous) : [SignatureFile.Name];
+        if (!Force && files.Keys.Except(previousFiles).FirstOrDefault(Contains) is { } foreign)
             throw CreateForeignFileFault(foreign);
-        // With the result written first, a second attempt recognises the files of an interrupted one.
-        foreach (var name in previousFiles.Where(name => name != "result.json"))
+        // With these two written first, a second attempt recognises the files of an interrupted one.
+        foreach (var name in previousFiles.Except(["result.json", SignatureFile.Name]))
             TryDelete(GetPath(name));
-        foreach (var (name, content) in files.OrderBy(file => file.Key != "result.json"))
+        var ordered = files.OrderBy(file => file.Key != SignatureFile.Name).ThenBy(file => file.Key != "result.json");
+        foreach (var (name, content) in ordered)
             Write(name, content);
     }
 
-    /// <summary>Deletes what <see cref="WriteResult"/> wrote.</summary>
-    public void DeleteResult()
+    /// <summary>Deletes the result with its tables and figures, and all files with <see cref="ReservedNames"/>.
+    /// </summary>
+    /// <exception cref="FaultException">FA-3001: a file cannot be deleted.</exception>
+    public void Clear()
     {
-        var files = ListResultFiles(FindResult(), withModel: false);
-        foreach (var name in files.Append("result.json").Append(SignatureFile.Name))
-            File.Delete(GetPath(name));
+        var names = ListResultFiles(FindResult(), withModel: false).Concat(ReservedNames).Where(Contains).ToList();
+        OutputFile.Write(path, () => names.ForEach(name => File.Delete(GetPath(name))));
     }
 
     /// <summary>Writes the report, and the card of a trained model. If a simulation has compared models, also writes
@@ -222,14 +273,6 @@ public sealed class ResultFolder(string path)
         return (summary, rounds);
     }
 
-    /// <exception cref="FaultException">FA-3003: the folder holds a simulated training.</exception>
-    public void ThrowIfHoldsSimulation()
-    {
-        if (File.Exists(GetPath("summary.json")))
-            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                "The folder contains the results of a simulation.", path, "Specify a different folder with --out."));
-    }
-
     private static string DescribeOrigin(ResultEvidence evidence)
     {
         var plan = evidence.Claim.Study.Plan;
@@ -248,7 +291,7 @@ public sealed class ResultFolder(string path)
     }
 
     private FaultException CreateForeignFileFault(string name) => new(new Fault(ClientFaults.OutputHoldsAnotherJob,
-        $"The folder contains '{name}', which does not belong to a result.", path, "Choose another output folder."));
+        $"The folder contains '{name}', which does not belong to a result.", path, OutputFile.ForceAdvice));
 
     // Null if result.json is missing, is damaged, or comes from another program.
     private JobResult? FindResult()

@@ -128,16 +128,29 @@ public sealed class TablePredictor
     /// <summary>Repeats the person's table with one more column. Several times add a column for each.</summary>
     public void WriteCsv(TextWriter writer) => WriteCsv(writer, ReadAsWritten(), maskFiles: null);
 
-    /// <summary>As <see cref="WriteCsv(TextWriter)"/>. The file may be the table's own. Predicted masks are
-    /// written beside it, and a further column has their names.</summary>
-    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
-    public async Task WriteFilesAsync(string path)
+    /// <summary>An earlier output is known by its header, which has exactly the columns that this one gets.</summary>
+    /// <inheritdoc cref="OutputFile.RequireOwn" path="/exception"/>
+    public void RequireOwn(string path, bool force) => OutputFile.RequireOwn(path, force, () =>
     {
+        var added = ListAddedColumns(HasMasks ? [] : null);
+        var header = ListKeptColumns(ReadAsWritten(), added).Select(column => column.Name).Concat(added.Keys);
+        using var csv = CsvReader.FromFile(path, new CsvReaderOptions { HasHeader = false, Separator = ',' });
+        return csv.Read() && header.SequenceEqual(csv.Current.ToArray());
+    });
+
+    /// <summary>As <see cref="WriteCsv(TextWriter)"/>. Predicted masks are written beside the file, and a further
+    /// column has their names.</summary>
+    /// <exception cref="FaultException">FA-3001: a path holds another file, or cannot be written.</exception>
+    public async Task WriteFilesAsync(string path, bool force)
+    {
+        RequireOwn(path, force);
         var table = ReadAsWritten();
-        var maskFiles = Network is { Masks: [_, ..] } ? await Network.WriteMasksAsync(path, _cancellationToken) : null;
+        var maskFiles = HasMasks ? await Network!.WriteMasksAsync(path, force, _cancellationToken) : null;
         await using var file = OutputFile.Create(path);
         WriteCsv(file, table, maskFiles);
     }
+
+    private bool HasMasks => Network is { Masks: [_, ..] };
 
     /// <summary>Validates the columns that expressions read. A value outside the declared range only adds a note,
     /// because the model can extrapolate.</summary>
@@ -168,17 +181,26 @@ public sealed class TablePredictor
         };
     }
 
+    private OrderedDictionary<string, object?[]> ListAddedColumns(string?[]? maskFiles)
+    {
+        var added = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
+            added[$"risk_{NumberText.Of(time)}"] = ToPredictionCells(_model.Metadata, risks);
+        added[PredictionColumn] = ListPredictions();
+        if (maskFiles is not null)
+            added[MaskColumn] = [.. maskFiles];
+        return added;
+    }
+
+    // The table can be the result of an earlier prediction.
+    private static ImmutableArray<Column> ListKeptColumns(Table table, OrderedDictionary<string, object?[]> added) =>
+        table.Columns.RemoveAll(column => added.ContainsKey(column.Name));
+
     private void WriteCsv(TextWriter writer, Table table, string?[]? maskFiles)
     {
         using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
-        var addedColumns = new OrderedDictionary<string, object?[]>(StringComparer.OrdinalIgnoreCase);
-        foreach (var (time, risks) in Risks.Count > 1 ? Risks : [])
-            addedColumns[$"risk_{NumberText.Of(time)}"] = ToPredictionCells(_model.Metadata, risks);
-        addedColumns[PredictionColumn] = ListPredictions();
-        if (maskFiles is not null)
-            addedColumns[MaskColumn] = [.. maskFiles];
-        // The table can be the result of an earlier prediction.
-        var columns = table.Columns.RemoveAll(item => addedColumns.ContainsKey(item.Name));
+        var addedColumns = ListAddedColumns(maskFiles);
+        var columns = ListKeptColumns(table, addedColumns);
         csv.WriteRecord(columns.Select(column => column.Name).Concat(addedColumns.Keys).ToArray());
         for (var row = 0; row < table.Rows; row++)
         {

@@ -71,7 +71,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
         var scratch = Directory.CreateTempSubdirectory("fedactors-pages-");
         try
         {
-            new ResultFolder(scratch.FullName).WriteExport(Files.Result, weights: null, Evidence);
+            new ResultFolder(scratch.FullName)
+                .WriteExport(Files.Result.ToBytes(), weights: null, Evidence, graph: default);
             var pages = scratch.GetFiles().Where(file => ResultFolderVerifier.IsPage(file.Name)).ToList();
             foreach (var page in pages)
                 new ResultFolder(path).Write(page.Name, File.ReadAllBytes(page.FullName));

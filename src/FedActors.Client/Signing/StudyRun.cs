@@ -12,6 +12,9 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
 {
     private readonly Researcher _researcher = new(hub, progress);
 
+    /// <summary>Whether the results may replace files that are not from this study.</summary>
+    public bool Force { get; init; }
+
     /// <summary>Submits all jobs, and writes each result into a folder with the job's name. A job that fails does not
     /// stop the others.</summary>
     /// <exception cref="FaultException">The study is unknown or plans no job, or the hub is away or lies.</exception>
@@ -22,6 +25,10 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         if (planned.IsEmpty)
             throw new FaultException(new Fault(JobFaults.UnknownJob, "The study has no planned jobs.", name,
                 "Run your jobs with 'fedactors job run', or plan them with 'fedactors study amend'."));
+        var federation = hub.RequirePerson().Roster.Federation;
+        foreach (var job in planned.Select(job => job.Terms.Name))
+            FolderClaim.ForExport(Path.Combine(folder, job), federation, name, job, Force);
+        var pages = new StudyFolder(folder, Force, isOwn: other => other.FindSignedClaim()?.Job.Terms.Study == name);
         var submissions = new List<Task<string>>();
         foreach (var job in planned)
         {
@@ -33,7 +40,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
         var outcomes = new List<PlannedOutcome>();
         foreach (var (job, submission) in planned.Zip(submissions))
             outcomes.Add(await FinishAsync(job.Terms.Name, submission, folder, cancellationToken));
-        StudyFolder.Write(folder, new StudyIndexView(study.Plan, outcomes, IsSimulation: false), progress);
+        pages.Write(new StudyIndexView(study.Plan, outcomes, IsSimulation: false), progress);
         return outcomes;
 
         async Task<string> SubmitAsync(CompiledJob job) =>
@@ -53,14 +60,15 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
             var name = await submission;
             progress.Detail($"Waiting for job {name}.");
             await _researcher.AwaitEndAsync(name, cancellationToken);
-            var result = await ResultExport.ExportAsync(hub, name, folder, progress, cancellationToken);
+            var result = await ResultExport.ExportAsync(hub, name, folder, progress, Force, cancellationToken);
             return new PlannedOutcome(job, folder, result, Fault: null);
         }
         catch (FaultException e) when (IsFaultOfJob(e))
         {
-            if (Directory.Exists(folder))
-                new ResultFolder(folder)
-                    .MarkOutdated($"These files are from an earlier run, because the latest run failed. {e.Faults[0]}");
+            var earlier = new ResultFolder(folder);
+            if (earlier.Contains(SignatureFile.Name))
+                earlier.MarkOutdated(
+                    $"These files are from an earlier run, because the latest run failed. {e.Faults[0]}");
             return new PlannedOutcome(job, folder, Result: null, e.Faults[0]);
         }
     }

@@ -16,7 +16,7 @@ namespace FedActors.Hospital.Admin.Officer;
 public sealed class ReleaseListing(string? study, string? job)
 {
     private const int MaxNamesShown = 12;
-    private const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,noise,"
+    public const string CsvHeader = "number,time,kind,person,study,job,round,attempt,snapshot,columns,step,noise,"
         + "bytes,partners,epsilon,delta,note,link";
 
     private readonly List<ChainedEntry<ReleaseEntry>> _entries = [];

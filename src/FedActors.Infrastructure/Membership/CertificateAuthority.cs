@@ -103,6 +103,8 @@ public sealed class CertificateAuthority
         KeyFiles.Write(path, key, chooseNewPassphrase());
     }
 
+    public static string LocateInvitation(string folder, string name) => Path.Combine(folder, $"{name}.invite");
+
     /// <summary>
     /// Writes <c>NAME.invite</c> into a folder, and returns its path. A member that is invited again can join with a
     /// new key.
@@ -119,7 +121,7 @@ public sealed class CertificateAuthority
         var invitation = new InvitationFile(
             State.List.Federation, name, role, State.List.Hubs, Convert.ToBase64String(_root.RawData),
             Convert.ToBase64String(certificate.RawData), Convert.ToBase64String(key.ExportPkcs8PrivateKey()));
-        var path = Path.Combine(folder, $"{name}.invite");
+        var path = LocateInvitation(folder, name);
         Directory.CreateDirectory(folder);
         PrivateFile.WriteAllBytes(path, MembershipJson.Write(invitation), isFlushed: false);
         var invitationRecord = new OpenInvitation(

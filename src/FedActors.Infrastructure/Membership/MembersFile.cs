@@ -85,6 +85,19 @@ public sealed class MembersFile
         }
     }
 
+    /// <summary>Whether the bytes claim to be a members file of any federation. Checks no signature.</summary>
+    public static bool HasSchema(byte[] bytes)
+    {
+        try
+        {
+            return MembershipJson.Parse<Header>(bytes).Schema == Schema;
+        }
+        catch (Exception e) when (MembershipJson.IsMalformed(e))
+        {
+            return false;
+        }
+    }
+
     /// <summary>Reads the bytes of a members file from the disk, without checking them.</summary>
     /// <exception cref="FaultException">FA-7012: the file cannot be read.</exception>
     public static byte[] ReadBytes(string path)

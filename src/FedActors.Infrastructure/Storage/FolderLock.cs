@@ -3,6 +3,9 @@ namespace FedActors.Infrastructure.Storage;
 /// <summary>Locks a folder for one process, so that two processes never write to the same journal.</summary>
 public static class FolderLock
 {
+    /// <summary>A node keeps this file beside its lock. It tells a node's folder from a simulation's.</summary>
+    public const string NodeSettingsFile = "node.started.conf";
+
     private const int MaxTries = 5000;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(2);

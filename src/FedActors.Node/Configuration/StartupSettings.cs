@@ -7,7 +7,7 @@ namespace FedActors.Node.Configuration;
 /// node does not use yet.</summary>
 internal static class StartupSettings
 {
-    private const string FileName = "node.started.conf";
+    private const string FileName = FolderLock.NodeSettingsFile;
 
     // A running hospital reads these again whenever it needs them.
     private static readonly string[] Followed = ["node.hospital.datasets", "node.hospital.opted-out"];

@@ -6,7 +6,8 @@ public static class FileFaults
     /// <summary>A result file or folder cannot be created or written because the disk is full, permission is denied, or
     /// a file exists where a folder is needed. Previously committed rounds are still readable.</summary>
     /// <remedy>Free up disk space or fix the permissions, then run the same command again to resume after the last
-    /// committed round. Alternatively, choose another folder with <c>--out</c>.</remedy>
+    /// committed round. Alternatively, choose another folder with <c>--out</c>. If the message says that a file
+    /// already exists, choose another name, or replace the file with <c>--force</c>.</remedy>
     public static readonly FaultNumber OutputUnwritable = new(3001, ExitCode.Failed);
 
     /// <summary>The journal (<c>state.db</c>) could not be read or written. All committed rounds are kept, and nothing

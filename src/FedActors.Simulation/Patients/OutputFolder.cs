@@ -1,4 +1,3 @@
-using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Datasets.Faults;
 using FedActors.Hospital.Records;
@@ -26,22 +25,46 @@ public sealed class OutputFolder : IDisposable
 
     public string Path { get; }
 
+    /// <summary>Claims the folder of a job that trains no model, and so keeps no journal.</summary>
+    /// <exception cref="FaultException">FA-3003: the folder holds a training, or files of no simulation.</exception>
+    public static FolderClaim ClaimForStatistics(string path, bool force)
+    {
+        var results = new ResultFolder(path);
+        var isOwn = results.HoldsUnsignedResult || HoldsTraining(results);
+        return new FolderClaim(path, isOwn && !results.Contains("summary.json"), force);
+    }
+
     /// <param name="fresh">Whether to remove the journal, the results and the ledgers of an earlier run. Other files
     /// stay.</param>
     /// <exception cref="FaultException">FA-3001: the folder cannot be written. FA-3002: another process uses
     /// it. FA-3003: a run would replace files that no run has written.</exception>
-    public static OutputFolder Open(string path, bool fresh)
+    public static OutputFolder Open(string path, bool fresh, bool force)
+    {
+        var results = new ResultFolder(path);
+        var hasWorkFiles = WorkFolders.Append("state.db").Concat(ResultFolder.ModelFiles).Any(results.Contains);
+        var isOwn = HoldsTraining(results) || results.HoldsUnsignedResult && !hasWorkFiles;
+        _ = new FolderClaim(path, isOwn, force, [.. WorkFolders, "state.db"]);
+        return Lock(path, folder =>
+        {
+            if (fresh)
+                folder.StartAnew();
+            else if (force && !isOwn)
+                folder.Empty();
+        });
+    }
+
+    /// <summary>Creates and locks the folder, and then prepares it.</summary>
+    /// <exception cref="FaultException">FA-3001: the folder cannot be written. FA-3002: it is in use.</exception>
+    internal static OutputFolder Lock(string path, Action<OutputFolder> prepare)
     {
         try
         {
-            ProtectForeignFiles(path);
             Directory.CreateDirectory(path);
             var held = FolderLock.TryAcquire(path) ?? throw new FaultException(new Fault(
                 DataFaults.OutputInUse, "Another run is writing to this folder.",
                 path, "Wait for it to finish, stop it, or specify a different folder with --out."));
             var folder = new OutputFolder(path, held);
-            if (fresh)
-                folder.StartAnew();
+            prepare(folder);
             return folder;
         }
         catch (Exception e)
@@ -89,28 +112,18 @@ public sealed class OutputFolder : IDisposable
             File.Delete(ledger);
     }
 
-    // Every run leaves its lock and its journal.
-    private static void ProtectForeignFiles(string path)
+    // Every training leaves its lock and its journal. So do a node and a rehearsal, and --force may have replaced it.
+    private static bool HoldsTraining(ResultFolder folder)
     {
-        if (Exists(".lock") || Exists("state.db"))
-            return;
-        if (WorkFolders.Concat(ResultFolder.ModelFiles).FirstOrDefault(Exists) is { } found)
-            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                $"The folder contains '{found}', which is not from a simulation.", path,
-                "Specify a different folder with --out."));
-
-        bool Exists(string name) => System.IO.Path.Exists(System.IO.Path.Combine(path, name));
+        string[] ofOthers = [SignatureFile.Name, AdaptationFolder.SummaryFile, FolderLock.NodeSettingsFile];
+        var hasJournal = folder.Contains("state.db") && folder.Contains("rounds.jsonl");
+        return (folder.Contains(".lock") || hasJournal) && !ofOthers.Any(folder.Contains);
     }
 
     private static void Empty(string path)
     {
-        string[] left =
-        [
-            "state.db", "state.db-wal", "state.db-shm", "summary.json", "rounds.jsonl", "report.html",
-            .. ResultFolder.ModelFiles,
-        ];
-        new ResultFolder(path).DeleteResult();
-        foreach (var file in left)
+        new ResultFolder(path).Clear();
+        foreach (var file in (string[])["state.db", "state.db-wal", "state.db-shm"])
             File.Delete(System.IO.Path.Combine(path, file));
         foreach (var name in WorkFolders)
             UntrustedFiles.DeleteFolder(System.IO.Path.Combine(path, name));

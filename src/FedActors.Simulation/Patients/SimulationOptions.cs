@@ -25,6 +25,9 @@ public sealed record SimulationOptions(
     /// decides.</summary>
     public (int Parts, int HeldOut)? Fold { get; init; }
 
+    /// <summary>Whether the results may replace files that no simulation wrote.</summary>
+    public bool Force { get; init; }
+
     /// <summary>Whether the job runs with several seeds.</summary>
     public bool IsRepeated { get; init; }
 

@@ -86,6 +86,9 @@ public sealed class Rehearsal : IAsyncDisposable
     /// <summary>The office and the processes, for a benchmark that measures them.</summary>
     public LocalFederation Federation => _federation;
 
+    /// <summary>Whether the result's tables and figures may replace a user's files.</summary>
+    public bool Force { get; init; }
+
     private string Endpoint => $"127.0.0.1:{_managementPort}";
 
     private IEnumerable<string> Sites => _study.Setup.Hospitals.Select(hospital => hospital.Site);
@@ -245,16 +248,19 @@ public sealed class Rehearsal : IAsyncDisposable
         HubEndpoint hub, Researcher researcher, CancellationToken cancellationToken)
     {
         var outcomes = new List<PlannedOutcome>();
-        var parent = Path.Combine(_folder, "results");
+        var parent = Path.Combine(_folder, RehearsalFolder.Results);
         foreach (var (job, name) in _study.Jobs.Zip(await SubmitJobsAsync(researcher, cancellationToken)))
         {
             await WatchAsync(hub, name, cancellationToken);
             var folder = _study.IsFromFile ? Path.Combine(parent, job.Context.ShortName) : _folder;
-            var result = await ResultExport.ExportAsync(hub, name, folder, _progress, cancellationToken);
+            // The folder of a study's job holds the earlier rehearsal's result, which another federation signed.
+            var force = _study.IsFromFile || Force;
+            var result = await ResultExport.ExportAsync(hub, name, folder, _progress, force, cancellationToken);
             outcomes.Add(new PlannedOutcome(job.Context.ShortName, folder, result, Fault: null));
         }
         if (_study.Plan is { } plan)
-            StudyFolder.Write(parent, new StudyIndexView(plan, outcomes, IsSimulation: false), _progress);
+            new StudyFolder(parent, force: true, isOwn: _ => true)
+                .Write(new StudyIndexView(plan, outcomes, IsSimulation: false), _progress);
         return outcomes.ConvertAll(outcome => outcome.Result!);
     }
 

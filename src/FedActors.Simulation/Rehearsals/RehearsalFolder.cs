@@ -1,4 +1,3 @@
-using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
@@ -18,36 +17,36 @@ public static class RehearsalFolder
     /// <summary>Holds the job and the patients of the demo.</summary>
     public const string Sample = "demo-job";
 
+    /// <summary>Holds the results of a study's jobs.</summary>
+    internal const string Results = "results";
+
     private const string Marker = ".rehearsal";
 
-    private static readonly string[] Entries =
-        [Nodes, Office, Sample, "result.json", "model.json", "model.safetensors", "model.onnx", "report.html"];
+    private static readonly string[] Folders = [Nodes, Office, Sample];
 
     /// <summary>Locks the folder, and removes an earlier rehearsal from it.</summary>
     /// <exception cref="FaultException">FA-3001 to FA-3003: the folder cannot be written, is in use, or holds other
     /// work.</exception>
-    public static OutputFolder Open(string path)
+    public static OutputFolder Open(string path, bool force = false)
     {
+        var results = new ResultFolder(path);
+        var isOwn = results.Contains(Marker) && !results.Contains("state.db") && !results.Contains("summary.json");
         // A folder 'nodes' that is not ours could hold the keys and ledgers of a real federation.
-        string[] foreign = ["state.db", "summary.json"];
-        if (!File.Exists(Path.Combine(path, Marker)))
-            foreign = [.. foreign, .. Entries];
-        if (foreign.FirstOrDefault(name => Path.Exists(Path.Combine(path, name))) is { } found)
-            throw new FaultException(new Fault(ClientFaults.OutputHoldsAnotherJob,
-                $"The folder contains '{found}', which is not from a rehearsal.", path,
-                "Specify a different folder with --out."));
-        var folder = OutputFolder.Open(path, fresh: false);
-        File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");
-        new ResultFolder(path).DeleteResult();
-        DeleteWorkFolders(Path.Combine(path, Nodes));
-        foreach (var entry in Entries.Select(name => Path.Combine(path, name)))
+        _ = new FolderClaim(path, isOwn, force, [.. Folders, Results, "state.db"]);
+        return OutputFolder.Lock(path, _ =>
         {
-            if (Directory.Exists(entry))
-                Directory.Delete(entry, recursive: true);
-            else
-                File.Delete(entry);
-        }
-        return folder;
+            File.WriteAllText(Path.Combine(path, Marker), "The next rehearsal in this folder replaces this one.\n");
+            results.Clear();
+            File.Delete(Path.Combine(path, "state.db"));
+            DeleteWorkFolders(Path.Combine(path, Nodes));
+            foreach (var entry in Folders.Select(name => Path.Combine(path, name)))
+            {
+                if (Directory.Exists(entry))
+                    Directory.Delete(entry, recursive: true);
+                else
+                    File.Delete(entry);
+            }
+        });
     }
 
     /// <summary>The folder in which the scripts of a rehearsal's node work.</summary>

@@ -48,8 +48,8 @@ internal sealed class Comparison : IDisposable
         _observer = observer;
         _identity = new RunIdentity(training);
         _threshold = training.Model.ChooseThreshold(training.Data);
-        Folder = OutputFolder.Open(options.FolderOf(job.Run.Context.ShortName), options.Fresh);
-        _results = new ResultFolder(Folder.Path);
+        Folder = OutputFolder.Open(options.FolderOf(job.Run.Context.ShortName), options.Fresh, options.Force);
+        _results = new ResultFolder(Folder.Path) { Force = options.Force };
         _roundLog = new RoundLog(training, job.Notes, Folder, observer);
     }
 

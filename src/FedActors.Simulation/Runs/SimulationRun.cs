@@ -80,13 +80,15 @@ public sealed class SimulationRun
 
     private async Task<RunOutcome> RunAsync(CancellationToken cancellationToken)
     {
+        var folder = _options.FolderOf(_job.Run.Context.ShortName);
+        var claim = _comparison is null ? OutputFolder.ClaimForStatistics(folder, _options.Force) : null;
         _comparison?.Begin(cancellationToken);
         using var privacy = OpenLedgers();
         PageRenderer.WarmUp(_job.Training?.Model.Metadata);
         var finished = await RunFederationAsync(privacy, usesMasks: null, cancellationToken);
 
         var result = finished.Result;
-        var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Context.ShortName));
+        var outcome = new RunOutcome(result, _job.Source.Story, folder);
         _comparison?.AdoptImputedValues(result);
         if (_comparison?.FindStored(finished) is { } stored)
             return outcome with { Result = _comparison.WarnOfGap(result, stored.Summary), Comparison = stored };
@@ -98,10 +100,9 @@ public sealed class SimulationRun
             Access = $"{_job.Opened.Access}",
             Notes = [.. notes, .. _findings.List()],
         };
-        var results = new ResultFolder(outcome.OutDirectory);
+        var results = claim?.Take() ?? new ResultFolder(folder);
         if (_comparison is null)
         {
-            results.ThrowIfHoldsSimulation();
             results.WriteResult(result);
             outcome = outcome with { Notes = view.Notes, DefaultAccess = _job.Opened.DescribeDefaultAccess() };
         }

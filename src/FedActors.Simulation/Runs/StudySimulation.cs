@@ -20,6 +20,7 @@ public static class StudySimulation
     {
         var study = StudyFile.ReadWithoutJobs(options.JobFile);
         NoteIfFederationWouldRefuse(options, progress);
+        var pages = new StudyFolder(options.FolderOf(study.Name), options.Force, other => other.HoldsUnsignedResult);
         var told = new HashSet<string>();
         var outcomes = new List<PlannedOutcome>();
         foreach (var path in StudyFile.SortJobFiles(StudyFile.ListJobFiles(options.JobFile)!))
@@ -43,7 +44,7 @@ public static class StudySimulation
             }
         }
         var index = new StudyIndexView(study, outcomes, IsSimulation: true);
-        StudyFolder.Write(options.FolderOf(study.Name), index, progress);
+        pages.Write(index, progress);
         return outcomes;
     }
 

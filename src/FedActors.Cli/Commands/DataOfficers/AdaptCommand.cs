@@ -25,18 +25,19 @@ internal static class AdaptCommand
                 "Use this if these patients helped to train the model. It skips the comparison, which would be biased.",
         };
         var output = Required("--out", "DIR", "The folder for the adapted model. 'fedactors predict DIR' applies it.");
+        var force = Force();
         var command = new CommandWithExample(
             "adapt",
             "Adapts a model to one hospital's patients, compares the federated, local and adapted models by "
                 + "cross-validation, and recommends one. It needs no hub and sends nothing.",
             "fedactors adapt out/leukaemia --data our-patients.csv --out out/ours")
-        { result, data, query, participant, output };
+        { result, data, query, participant, output, force };
         command.SetAction((parsed, cancellationToken) =>
         {
             var origin = parsed.GetValue(result)!;
             var path = parsed.GetValue(output)!;
             var model = AdaptationFolder.ReadModel(origin);
-            var folder = new AdaptationFolder(path);
+            var folder = new AdaptationFolder(path, parsed.GetValue(force));
             var patients = DataCommands.Predict(
                 model, parsed.GetValue(data) ?? [], parsed.GetValue(query), readsTarget: true, cancellationToken);
             terminal.WriteNotes(patients.Notes);

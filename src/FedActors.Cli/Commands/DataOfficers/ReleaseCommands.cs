@@ -20,16 +20,17 @@ internal static class ReleaseCommands
         var config = Required("--config", "NODE.conf", "The hospital's node file.");
         var study = Optional<string?>("--study", "NAME", "Only the entries of this study.");
         var job = Optional<string?>("--job", "NAME", "Only the entries of this job.");
-        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries to this new file, one per row.");
+        var csv = Optional<string?>("--csv", "FILE", "Also writes the entries to this file, one per row.");
         var link = Optional<string?>("--link", "HASH",
             "Checks that the log still contains a link from an earlier listing or a signed result.");
+        var force = Force();
         var command = new CommandWithExample(
             "list",
             "Verifies the hospital's disclosure log and summarises it by job. The node may be running. Exit code 6: "
                 + "the log was altered.",
             "fedactors releases list --config node.conf --study heparin --csv releases.csv")
         {
-            config, study, job, csv, link,
+            config, study, job, csv, link, force,
         };
         command.SetAction(parsed =>
         {
@@ -41,7 +42,7 @@ internal static class ReleaseCommands
             };
             listing.Read(file);
             if (parsed.GetValue(csv) is { } path)
-                WriteCsv(path, listing, terminal);
+                WriteCsv(path, parsed.GetValue(force), listing, terminal);
             terminal.WriteResult(parsed.GetValue(json), listing.ToDocument(), () => listing.Print(terminal.OutputText));
         });
         return command;
@@ -66,20 +67,14 @@ internal static class ReleaseCommands
                 "Enter the 64 hex digits that 'releases list' printed."));
     }
 
-    private static void WriteCsv(string path, ReleaseListing listing, Terminal terminal)
+    private static void WriteCsv(string path, bool force, ReleaseListing listing, Terminal terminal)
     {
-        OutputFile.RequireNew(path);
-        try
+        OutputFile.RequireOwn(path, force, () => File.ReadLines(path).FirstOrDefault() == ReleaseListing.CsvHeader);
+        OutputFile.Write(path, () =>
         {
-            using var file = new StreamWriter(path);
+            using var file = OutputFile.Create(path);
             listing.WriteCsv(file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new FaultException(new Fault(FileFaults.OutputUnwritable,
-                $"Could not write the file: {e.Message.TrimEnd('.')}.", path,
-                "Specify a different file with --csv."));
-        }
+        });
         terminal.WriteNotes([$"Wrote the entries to {path}."]);
     }
 }

@@ -41,15 +41,16 @@ internal static class MembersCommands
             Description = "The file to write the requests to.",
             DefaultValueFactory = _ => "requests.json",
         };
+        var force = Force();
         var command = new CommandWithExample("pull",
             "Writes the pending join requests to a file for the office.", "fedactors members pull requests.json")
-        { file };
+        { file, force };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var path = parsed.GetValue(file)!;
-            var names = await MembersFileTransfer.PullAsync(endpoint, path, cancellationToken);
+            var names = await MembersFileTransfer.PullAsync(endpoint, path, parsed.GetValue(force), cancellationToken);
             var text = names.Count == 0
                 ? $"No requests are pending, so {path} contains an empty list."
                 : $"{path} contains requests from {string.Join(", ", names)}. Take it to the office.";

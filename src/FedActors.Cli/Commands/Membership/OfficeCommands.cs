@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
+using FedActors.Client.Files;
 using FedActors.Client.Office;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Membership;
@@ -34,12 +35,14 @@ internal static class OfficeCommands
             "Refuses to create the office's key without a passphrase. On a terminal, the command always asks for one. "
                 + $"In scripts, set {Passphrase.Variable} or {Passphrase.FileVariable}.");
         var output = CreateInvitationOption();
+        var force = Force();
         var command = new CommandWithExample("init", "Creates a federation and invites its hub.",
             "fedactors office init --federation stroke --hub hub.example.org:443")
-        { office, federation, hubs, passphrase, output };
+        { office, federation, hubs, passphrase, output, force };
         command.SetAction(parsed =>
         {
             var folder = parsed.GetValue(office)!;
+            FederationOffice.RequireOwnInvitations([HubName], parsed.GetValue(output)!, parsed.GetValue(force));
             var isProtected =
                 parsed.GetValue(passphrase) || terminal.HasKeyboard || Passphrase.IsInEnvironment(terminal);
             var authority = FederationOffice.Create(folder, parsed.GetValue(federation)!, parsed.GetValue(hubs)!,
@@ -71,6 +74,7 @@ internal static class OfficeCommands
         role.AcceptOnlyFromAmong([.. Enum.GetValues<Role>().Select(EnumNames.Of)]);
         var office = CreateOfficeOption();
         var output = CreateInvitationOption();
+        var force = Force();
         var days = Count("--days", "N", "Days until the invitation expires.",
             CertificateAuthority.InvitationDays, 1, 90);
         var fullName = WithDefault("--full-name", "TEXT", "The person's name, for the data officers.", "");
@@ -79,9 +83,11 @@ internal static class OfficeCommands
             "Writes NAME.invite for each name and cancels any earlier invitation. If a member has lost its key, invite "
                 + "it again.",
             "fedactors office invite berlin milan paris --role hospital")
-        { names, role, fullName, institution, office, output, days };
+        { names, role, fullName, institution, office, output, days, force };
         command.SetAction(parsed =>
         {
+            FederationOffice.RequireOwnInvitations(
+                parsed.GetValue(names)!, parsed.GetValue(output)!, parsed.GetValue(force));
             var authority = OpenOffice(parsed.GetValue(office)!, terminal);
             var chosenRole = Enum.Parse<Role>(parsed.GetValue(role)!, ignoreCase: true);
             var identity = new RealIdentity(parsed.GetValue(fullName)!.Trim(), parsed.GetValue(institution)!.Trim());
@@ -116,7 +122,7 @@ internal static class OfficeCommands
         var membersFile = new MembersFileOptions(command, days);
         command.SetAction(parsed =>
         {
-            var authority = OpenOffice(membersFile.ReadOffice(parsed), terminal);
+            var authority = membersFile.Open(parsed, terminal);
             var verdicts = authority.Admit(
                 parsed.GetValue(files)!, parsed.GetValue(codes) ?? [], parsed.GetValue(hubs) ?? []);
             var refused = verdicts.Where(verdict => verdict.Refusal is not null).ToList();
@@ -139,7 +145,7 @@ internal static class OfficeCommands
         var membersFile = new MembersFileOptions(command);
         command.SetAction(parsed =>
         {
-            var authority = OpenOffice(membersFile.ReadOffice(parsed), terminal);
+            var authority = membersFile.Open(parsed, terminal);
             var revoked = parsed.GetValue(name)!;
             authority.Revoke(revoked);
             var path = membersFile.Write(parsed, authority);
@@ -165,7 +171,7 @@ internal static class OfficeCommands
         var membersFile = new MembersFileOptions(command);
         command.SetAction(parsed =>
         {
-            var authority = OpenOffice(membersFile.ReadOffice(parsed), terminal);
+            var authority = membersFile.Open(parsed, terminal);
             var report = authority.CatchUp(parsed.GetValue(files)!);
             var path = membersFile.Write(parsed, authority);
             var document = new
@@ -252,6 +258,7 @@ internal static class OfficeCommands
             "Days until the members file and its certificates expire.", CertificateAuthority.DefaultValidityDays, 1,
             3_650);
 
+        private readonly Option<bool> _force = Force();
         private readonly Option<int>[] _lifetimes;
 
         /// <param name="otherDays">The command's own options that mean the same as <c>--days</c>.</param>
@@ -260,10 +267,17 @@ internal static class OfficeCommands
             command.Add(_office);
             command.Add(_output);
             command.Add(_days);
+            command.Add(_force);
             _lifetimes = [_days, .. otherDays];
         }
 
-        public string ReadOffice(ParseResult parsed) => parsed.GetValue(_office)!;
+        /// <summary>Checks the output first, so that a refusal leaves the office as it was.</summary>
+        public FederationOffice Open(ParseResult parsed, Terminal terminal)
+        {
+            var path = parsed.GetValue(_output)!;
+            OutputFile.RequireOwn(path, parsed.GetValue(_force), () => MembersFile.HasSchema(File.ReadAllBytes(path)));
+            return OpenOffice(parsed.GetValue(_office)!, terminal);
+        }
 
         public string Write(ParseResult parsed, FederationOffice authority)
         {

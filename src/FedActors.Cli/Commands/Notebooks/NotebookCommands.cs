@@ -5,7 +5,6 @@ using FedActors.Cli.Commands.Researchers;
 using FedActors.Cli.Output;
 using FedActors.Client.Connection;
 using FedActors.Client.Documents;
-using FedActors.Client.Files;
 using FedActors.Client.Notebooks;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
@@ -106,9 +105,8 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     private object WriteStudyFiles(NotebookRequest request, StudyDraft draft, ImmutableArray<DeclaredColumn> columns)
     {
         if (request.Dossier is not { } dossier)
-            return new { File = draft.WriteFiles(request.Folder, columns, Progress) };
-        OutputFile.RequireNew(dossier);
-        StudyDossier.Write(draft.Compile(columns), new DataDictionary(columns), dossier);
+            return new { File = draft.WriteFiles(request.Folder, columns, Progress, request.Force) };
+        StudyDossier.Write(draft.Compile(columns), new DataDictionary(columns), dossier, request.Force);
         return new { File = dossier };
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
+using FedActors.Client.Files;
 using FedActors.Infrastructure.Faults;
 using FedActors.Infrastructure.Membership;
 using FedActors.Node.Backups;
@@ -19,17 +20,22 @@ internal static class BackupCommands
     {
         var config = Required("--config", "NODE.conf", "The node file of a hub or a hospital.");
         var output = Optional<string?>("--out", "FILE", "A new file, or a folder. Default: the current folder.");
+        var force = Switch("--force", "Replaces an existing file, even an earlier backup.");
         var command = new CommandWithExample("backup",
             "Writes a node's keys, settings, database, ledger, decisions and disclosure log to one encrypted file. The "
                 + $"node may be running. The file contains no patient snapshots. {AboutPassphrase}",
-            "fedactors backup --config node.conf --out /mnt/backups") { config, output };
+            "fedactors backup --config node.conf --out /mnt/backups") { config, output, force };
         command.SetAction(parsed =>
         {
             var node = NodeFile.ReadPaths(parsed.GetValue(config)!);
             var file = parsed.GetValue(output) ?? ".";
             if (Directory.Exists(file))
                 file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
-            var backup = NodeBackup.Write(node, file, ChoosePassphrase(terminal), terminal.Clock);
+            // The existing file stays until the new backup is complete.
+            var written = parsed.GetValue(force) ? $"{file}.{Path.GetRandomFileName()}" : file;
+            var backup = NodeBackup.Write(node, written, ChoosePassphrase(terminal), terminal.Clock);
+            if (written != file)
+                OutputFile.Write(file, () => File.Move(written, file, overwrite: true));
             var bytes = new FileInfo(file).Length;
             terminal.WriteResult(
                 parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },

@@ -78,15 +78,20 @@ internal static class OperatorCommands
         var hub = new HubOptions(cliCommand);
         var output = Optional<string?>("--out", "DIR",
             "Writes result.json, report.html, the tables, the model and the hospitals' signatures to this folder.");
+        var force = Force();
         if (command is { Group: "job", Name: "export" })
+        {
             cliCommand.Add(output);
+            cliCommand.Add(force);
+        }
         cliCommand.SetAction(async (parsed, cancellationToken) =>
         {
             var request = command.Parse(argument => readers[argument](parsed));
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             if (request is OperatorRequest.ExportJob export && parsed.GetValue(output) is { } folder)
                 return await ExportAsync(
-                    endpoint, export.Name, folder, terminal, parsed.GetValue(json), cancellationToken);
+                    endpoint, export.Name, folder, parsed.GetValue(force), terminal, parsed.GetValue(json),
+                    cancellationToken);
             return await RunAsync(request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });
         return cliCommand;
@@ -117,10 +122,11 @@ internal static class OperatorCommands
 
     /// <summary>Does what <c>job export --out</c> does.</summary>
     public static async Task<int> ExportAsync(
-        HubEndpoint hubEndpoint, string job, string folder, Terminal terminal, bool isJson,
+        HubEndpoint hubEndpoint, string job, string folder, bool force, Terminal terminal, bool isJson,
         CancellationToken cancellationToken)
     {
-        var result = await ResultExport.ExportAsync(hubEndpoint, job, folder, terminal.ToProgress(), cancellationToken);
+        var result =
+            await ResultExport.ExportAsync(hubEndpoint, job, folder, terminal.ToProgress(), force, cancellationToken);
         if (!isJson)
         {
             ResultTablePrinter.PrintDropped(terminal.Output, result);

@@ -9,6 +9,7 @@ using FedActors.Core.Results;
 using FedActors.Datasets.Drafting;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
+using FedActors.Reports;
 using FedActors.Simulation.Images;
 using FedActors.Tables.Inputs;
 using Spectre.Console;
@@ -38,12 +39,13 @@ internal static class DataCommands
         var target = Optional<string?>("--target", "COLUMN",
             "With --write: the outcome. Use COLUMN=VALUE to specify which value is the event.");
         var time = Optional<string?>("--time", "COLUMN", "With --write: the time until the event or the last visit.");
+        var force = Force();
         var command = new CommandWithExample(
             "describe",
             "Describes each column of a table: its contents, missing values, range and anything suspicious.",
             "fedactors data describe patients.csv --write job.conf --target died")
         {
-            files, query, draftPath, target, time,
+            files, query, draftPath, target, time, force,
         };
         command.SetAction((parsed, cancellationToken) =>
         {
@@ -62,7 +64,7 @@ internal static class DataCommands
             if (parsed.GetValue(draftPath) is { } path)
             {
                 var outcome = TargetDraft.Read(table, parsed.GetValue(target), parsed.GetValue(time));
-                JobDraft.Write(path, profile, outcome, terminal.ToProgress());
+                JobDraft.Write(path, profile, outcome, terminal.ToProgress(), parsed.GetValue(force));
             }
             terminal.WriteResult(parsed.GetValue(json), new { table.Rows, Columns = profiles }, () => { });
             return Task.FromResult((int)ExitCode.Done);
@@ -97,12 +99,13 @@ internal static class DataCommands
         var report = Optional<string?>("--report", "PAGE.html",
             "Also writes a page showing the images on which the model is right, wrong or unsure. The table must "
                 + "contain the image file names and the target.");
+        var force = Force();
         var command = new CommandWithExample(
             "predict",
             "Applies a trained model to new patients and outputs their table with an extra column, prediction. It "
             + "contains the probability, value or class, or the risk up to the model's last time point.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
-        { result, data, query, output, report };
+        { result, data, query, output, report, force };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
@@ -113,8 +116,13 @@ internal static class DataCommands
                     "Remove the option. --out FILE.csv also writes the masks."));
             var predictor = Predict(
                 model, dataPaths, parsed.GetValue(query), readsTarget: reportPath is not null, cancellationToken);
+            var path = parsed.GetValue(output);
+            if (path is not null)
+                predictor.RequireOwn(path, parsed.GetValue(force));
             if (reportPath is not null)
             {
+                OutputFile.RequireOwn(reportPath, parsed.GetValue(force),
+                    () => PageRenderer.IsImagesReport(File.ReadAllText(reportPath)));
                 var html = await ImagePage.RenderAsync(
                     model, predictor.Table, predictor.RawOutputs, ListImageFolders(dataPaths), cancellationToken);
                 using (var file = OutputFile.Create(reportPath))
@@ -122,10 +130,9 @@ internal static class DataCommands
                 terminal.ProgressText.WriteLine($"Report: {reportPath}");
             }
             terminal.WriteNotes(predictor.Notes);
-            var path = parsed.GetValue(output);
             if (path is not null)
             {
-                await predictor.WriteFilesAsync(path);
+                await predictor.WriteFilesAsync(path, parsed.GetValue(force));
                 terminal.ProgressText.WriteLine(
                     Invariant($"Wrote {predictor.Table.Rows:#,0} rows and their predictions to {path}."));
             }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using CsvHelper;
 using FedActors.Cli.Commands.Options;
 using FedActors.Client.Files;
 using FedActors.Datasets;
@@ -8,6 +7,7 @@ using FedActors.Datasets.Sections;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
+using FedActors.Reports;
 using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
@@ -47,11 +47,12 @@ internal static class DictionaryCommands
     public static Command CreateMock(Terminal terminal, Option<bool> json)
     {
         var file = new Argument<string>("DICTIONARY") { Description = "A dictionary file." };
-        var output = Required("--out", "FILE.csv", "A new file for the patients.");
+        var output = Required("--out", "FILE.csv", "The file for the patients.");
+        var force = Force();
         var command = new CommandWithExample(
             "mock", "Generates synthetic patients and hospitals from a dictionary, for trying out jobs. Results on "
                 + "these data are meaningless.",
-            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output };
+            "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output, force };
         var size = new MockOptions(command);
         command.SetAction(parsed =>
         {
@@ -59,12 +60,9 @@ internal static class DictionaryCommands
             var path = parsed.GetValue(output)!;
             var count = parsed.GetValue(size.Patients);
             var hospitals = size.NameHospitals(parsed);
-            OutputFile.RequireNew(path);
-            using (var csv = CsvWriter.Create(OutputFile.Create(path), new CsvWriterOptions { NewLine = "\n" }))
-            {
-                foreach (var cells in MockPatients.GenerateRows(dictionary, count, hospitals))
-                    csv.WriteRecord(cells.ToArray());
-            }
+            // A table of real patients has the same columns.
+            var table = CsvTables.Write(MockPatients.GenerateRows(dictionary, count, hospitals));
+            OutputFile.WriteDraft(path, parsed.GetValue(force), table);
             terminal.WriteResult(parsed.GetValue(json), new { File = path, Patients = count },
                 Invariant($"Wrote {count:#,0} synthetic patients to {path}."));
         });

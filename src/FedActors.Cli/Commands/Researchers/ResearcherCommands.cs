@@ -6,6 +6,7 @@ using FedActors.Cli.Faults;
 using FedActors.Cli.Output;
 using FedActors.Client.Connection;
 using FedActors.Client.Files;
+using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Client.Signing;
 using FedActors.Infrastructure.Api;
@@ -63,16 +64,19 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     public Command CreateRun()
     {
         var output = Required("--out", "DIR", "The folder for the result, its report and the hospitals' signatures.");
+        var force = Force();
         var command = new CommandWithExample("run",
             "Signs and submits a job, waits for it to finish and fetches its result. If you interrupt the command, the "
                 + "job keeps running; repeat the command to pick it up again.",
-            "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output };
+            "fedactors job run table-1.conf --study heparin --out table-1") { _job, _study, output, force };
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var folder = parsed.GetValue(output)!;
-            new ResultFolder(folder).ThrowIfHoldsSimulation();
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
+            // A refusal must come before the job spends any privacy budget.
+            FolderClaim.ForExport(folder, endpoint.RequirePerson().Roster.Federation, parsed.GetValue(_study)!,
+                JobSource.Read(parsed.GetValue(_job)!).FindName(), parsed.GetValue(force));
             var researcher = new Researcher(endpoint, terminal.ToProgress());
             var submitted =
                 await researcher.SubmitAsync(parsed.GetValue(_study)!, parsed.GetValue(_job)!, cancellationToken);
@@ -90,7 +94,7 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
                     await new Researcher(endpoint, log).AwaitAsync(submitted.Document, cancellationToken);
                 }
                 return await OperatorCommands.ExportAsync(
-                    endpoint, job, folder, terminal, parsed.GetValue(json), cancellationToken);
+                    endpoint, job, folder, parsed.GetValue(force), terminal, parsed.GetValue(json), cancellationToken);
             }
         });
         return command;
@@ -130,10 +134,11 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var name = new Argument<string>("NAME") { Description = "The dataset's name." };
         var write = Optional<string?>(
-            "--write", "FILE", "Writes the dictionary to this new file, for jobs and 'data mock'.");
+            "--write", "FILE", "Writes the dictionary to this file, for jobs and 'data mock'.");
         var hospitals = Optional<string?>(
             "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
-        var command = CreateFromPalette<OperatorRequest.ShowDataset>(name, hospitals, write);
+        var force = Force();
+        var command = CreateFromPalette<OperatorRequest.ShowDataset>(name, hospitals, write, force);
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -142,10 +147,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
             if (parsed.GetValue(write) is not { } file)
                 return await OperatorCommands.RunAsync(
                     request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
-            OutputFile.RequireNew(file);
             var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancellationToken);
-            using (var writer = OutputFile.Create(file))
-                await writer.WriteAsync(dataset.Dictionary);
+            OutputFile.WriteDraft(file, parsed.GetValue(force), dataset.Dictionary);
             terminal.WriteNotes(dataset.Differences);
             terminal.WriteResult(parsed.GetValue(json), dataset.ToJson(),
                 $"Wrote the dictionary to {file}. To generate synthetic patients: fedactors data mock {file} --out "

@@ -3,7 +3,6 @@ using FedActors.Cli.Commands.Operators;
 using FedActors.Cli.Commands.Options;
 using FedActors.Cli.Output;
 using FedActors.Client.Documents;
-using FedActors.Client.Files;
 using FedActors.Client.Signing;
 using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
@@ -21,6 +20,8 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
     {
         Description = "The study's HOCON file. See hocon/study.conf.",
     };
+
+    private readonly Option<bool> _force = Force();
 
     public Command CreatePropose() => WithSignAndSendAction(
         ResearcherCommands.CreateFromPalette<OperatorRequest.ProposeStudy>(_file),
@@ -55,14 +56,14 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
             "Runs all planned jobs, fetches their results, and writes an index of their reports. Run it again to "
                 + "continue after an interruption, or to repeat the jobs without differential privacy after a "
                 + "hospital has renewed its data. The command is also available as 'study report'.",
-            "fedactors study run heparin --out results") { _name, output };
+            "fedactors study run heparin --out results") { _name, output, _force };
         command.Aliases.Add("report");
         var hub = new HubOptions(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
             var name = parsed.GetValue(_name)!;
-            var run = new StudyRun(endpoint, terminal.ToProgress())
+            var run = new StudyRun(endpoint, terminal.ToProgress()) { Force = parsed.GetValue(_force) }
                 .RunAsync(name, parsed.GetValue(output)!, cancellationToken);
             return PrintOutcomes(
                 await ResearcherCommands.AwaitHubWorkAsync(name, run), terminal, parsed.GetValue(json));
@@ -78,12 +79,11 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         var command = new CommandWithExample("dossier",
             "Writes the facts needed for a data protection impact assessment and a record of processing. No node is "
                 + "required.",
-            "fedactors study dossier study.conf --out dossier.html") { _file, output, dictionary };
+            "fedactors study dossier study.conf --out dossier.html") { _file, output, dictionary, _force };
         command.SetAction(parsed =>
         {
             var file = parsed.GetValue(output)!;
-            OutputFile.RequireNew(file);
-            StudyDossier.Write(parsed.GetValue(_file)!, parsed.GetValue(dictionary), file);
+            StudyDossier.Write(parsed.GetValue(_file)!, parsed.GetValue(dictionary), file, parsed.GetValue(_force));
             terminal.WriteResult(parsed.GetValue(json), new { File = file },
                 $"Wrote the dossier to {file}. Search it for \"to be completed\".");
         });

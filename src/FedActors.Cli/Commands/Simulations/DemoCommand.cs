@@ -25,17 +25,18 @@ internal static class DemoCommand
         var output = WithDefault("--out", "DIR", "The folder for the nodes. An earlier demo there is replaced.",
             Path.Combine("out", "demo"));
         var cluster = RehearseCommand.CreateClusterOption();
+        var force = Force();
         var command = new CommandWithExample("demo",
             "Runs five simulated hospitals on this machine, until Ctrl+C. You approve a study in your browser, watch "
                 + "the training, and kill a hospital to see the job survive.",
-            "fedactors demo") { output, cluster };
+            "fedactors demo") { output, cluster, force };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             try
             {
-                await RunAsync(
-                    parsed.GetValue(output)!, parsed.GetValue(cluster), terminal, parsed.GetValue(json),
-                    cancellationToken);
+                var path = parsed.GetValue(output)!;
+                using var folder = RehearsalFolder.Open(path, parsed.GetValue(force));
+                await RunAsync(path, parsed.GetValue(cluster), terminal, parsed.GetValue(json), cancellationToken);
             }
             // Ctrl+C reaches the nodes too. Their end is then no failure.
             catch (Exception e) when (cancellationToken.IsCancellationRequested
@@ -50,7 +51,6 @@ internal static class DemoCommand
     private static async Task RunAsync(
         string path, bool isCluster, Terminal terminal, bool isJson, CancellationToken cancellationToken)
     {
-        using var folder = RehearsalFolder.Open(path);
         var options = new SimulationOptions(
             Unpack(Path.Combine(path, RehearsalFolder.Sample)), null, path, [], Fresh: true);
         var job = RehearsedJob.Load(options, RehearsalMemory.MeasureFreeBytes(), cancellationToken);

@@ -30,13 +30,14 @@ internal static class RehearseCommand
             "The hospitals reach the hub through this HTTP proxy, for example one that adds a network's delay.");
         var keep = Switch("--keep", "Leave the nodes running after the job, until Ctrl+C.");
         var cluster = CreateClusterOption();
+        var force = Force();
         var command = new CommandWithExample(
             "rehearse",
             "Runs a simulation's job on real nodes on this machine: one process for the hub and for each hospital, "
                 + "with certificates, TLS, policies and databases.",
             "fedactors rehearse samples/breast-tumour/job.conf --set job.training.rounds=20")
         {
-            file, data, output, set, port, proxy, keep, cluster,
+            file, data, output, set, port, proxy, keep, cluster, force,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -49,11 +50,12 @@ internal static class RehearseCommand
                 terminal.WriteNotes(study.Jobs.SelectMany(job => job.Notes).Distinct());
                 var name = study.IsFromFile ? study.Name : study.Setup.Context.ShortName;
                 var path = options.OutDirectory ?? Path.Combine("out", $"{name}.rehearsal");
-                using var folder = RehearsalFolder.Open(path);
+                using var folder = RehearsalFolder.Open(path, parsed.GetValue(force));
                 await using var rehearsal = new Rehearsal(study, path, parsed.GetValue(port), terminal.ToProgress())
                 {
                     Proxy = parsed.GetValue(proxy),
                     IsCluster = parsed.GetValue(cluster),
+                    Force = parsed.GetValue(force),
                     StartNode = startNode,
                 };
                 var result = await rehearsal.RunAsync(cancellationToken);

@@ -32,6 +32,7 @@ internal static class SimulateCommand
         var rounds = Optional<long?>("--rounds", "N", "Number of training rounds.");
         var set = SetKey();
         var fresh = Switch("--fresh", "Start over: replace an earlier run, and start new privacy ledgers.");
+        var force = Force();
         var noComparison = Switch("--no-comparison",
             "Train only the federated model, without the single-hospital and pooled models.");
         var folds = Optional<int?>("--folds", "K",
@@ -48,7 +49,7 @@ internal static class SimulateCommand
                 + "single-hospital model and with a model trained on the pooled data.",
             "fedactors simulate samples/cancer-prognosis/job.conf --set job.privacy.epsilon=1")
         {
-            job, study, data, output, seed, rounds, set, fresh, noComparison, folds, repeat, sweep, leaveOneOut,
+            job, study, data, output, seed, rounds, set, fresh, force, noComparison, folds, repeat, sweep, leaveOneOut,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -58,6 +59,7 @@ internal static class SimulateCommand
             var options = new SimulationOptions(
                 parsed.GetValue(job)!, parsed.GetValue(data), parsed.GetValue(output), values, parsed.GetValue(fresh))
             {
+                Force = parsed.GetValue(force),
                 Compares = !parsed.GetValue(noComparison),
                 LeavesHospitalsOut = parsed.GetValue(leaveOneOut),
                 Study = parsed.GetValue(study) is { } studyFile ? StudyFile.ReadWithoutJobs(studyFile) : null,
