@@ -103,7 +103,7 @@ public sealed class Study
         await new Researcher(_client.Hub, log).AwaitAsync(accepted, cancellationToken);
         using var folder = new TemporaryFolder();
         await ResultExport.ExportAsync(
-            _client.Hub, accepted.Job, folder.Path, log with { IsBrief = true }, force: false, cancellationToken);
+            _client.Hub, accepted.Job, folder.Path, log with { IsBrief = true }, cancellationToken);
         return new FederatedResult(folder.Path, notes);
     }
 }

@@ -125,6 +125,21 @@ public static class OperatorClient
             await HubExchange.GetAsync(
                 hub, $"models/{Uri.EscapeDataString(result.Job)}", progress, cancellationToken));
 
+    /// <summary>Tells the hub that the job's model is saved. Until it hears this, the hub keeps its copy.</summary>
+    public static async Task ConfirmExportAsync(HubEndpoint hub, string job, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var path = $"models/{Uri.EscapeDataString(job)}/exported";
+            var progress = hub.Progress.FollowTransfer("Confirming the export");
+            await HubExchange.PutAsync(hub, path, bytes: default, progress, cancellationToken);
+        }
+        catch (FaultException)
+        {
+            // The export is complete. The hub merely keeps the model until the next one.
+        }
+    }
+
     /// <summary>Downloads a file that a signed job of this study names, and checks it against its hash.</summary>
     /// <exception cref="FaultException">The node cannot be reached, lacks the file, or sends another one.</exception>
     public static async Task<ByteString> FetchFileAsync(

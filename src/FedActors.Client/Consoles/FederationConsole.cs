@@ -156,7 +156,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
         try
         {
             var silentLog = new ProgressLog(_ => { }, clock);
-            await ResultExport.ExportAsync(user.Hub, job, folder, silentLog, force: false, request.CancellationToken);
+            await ResultExport.ExportAsync(user.Hub, job, folder, silentLog, request.CancellationToken);
             var archive = new FileStream(Path.GetTempFileName(), FileMode.Create, FileAccess.ReadWrite, FileShare.None,
                 bufferSize: 1 << 16, FileOptions.DeleteOnClose);
             await ZipFile.CreateFromDirectoryAsync(folder, archive, request.CancellationToken);

@@ -63,7 +63,7 @@ public sealed class RemoteStudy(HubEndpoint hub, ProgressLog progress, AnalysisC
         await _researcher.AwaitAsync(submitted, cancellationToken);
         var folder = GetResultFolder(request, submitted.Job);
         var result =
-            await ResultExport.ExportAsync(hub, submitted.Job, folder, progress, force: false, cancellationToken);
+            await ResultExport.SaveAsync(hub, submitted.Job, folder, progress, force: false, cancellationToken);
         return new NotebookResult(result, folder);
     }
 

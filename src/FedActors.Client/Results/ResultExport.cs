@@ -24,8 +24,20 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// <returns>The result. If a hospital has since replaced its data, it has an extra warning, which the signed result
     /// does not contain.</returns>
     /// <exception cref="FaultException">The job has no result, or as for <see cref="Write"/>.</exception>
-    public static async Task<JobResult> ExportAsync(
+    public static Task<JobResult> SaveAsync(
         HubEndpoint hub, string job, string folder, ProgressLog progress, bool force,
+        CancellationToken cancellationToken) =>
+        FetchAsync(hub, job, folder, progress, force, isKept: true, cancellationToken);
+
+    /// <summary>As <see cref="SaveAsync"/>, for a temporary folder. The hub is not told, so it keeps the model.
+    /// </summary>
+    /// <inheritdoc cref="SaveAsync"/>
+    public static Task<JobResult> ExportAsync(
+        HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancellationToken) =>
+        FetchAsync(hub, job, folder, progress, force: false, isKept: false, cancellationToken);
+
+    private static async Task<JobResult> FetchAsync(
+        HubEndpoint hub, string job, string folder, ProgressLog progress, bool force, bool isKept,
         CancellationToken cancellationToken)
     {
         var decrypted = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
@@ -49,6 +61,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             export = export with { Graph = graph.AsMemory() };
         }
         export.Write(folder, progress);
+        if (isKept && (weights is not null || !terms.Files.IsEmpty))
+            await OperatorClient.ConfirmExportAsync(hub, terms.FullName, cancellationToken);
         var outdatedWarning = FindOutdatedWarning(decrypted.Evidence, study);
         new ResultFolder(folder).MarkOutdated(outdatedWarning);
         if (ListUnreachableHospitals(decrypted.Evidence, study) is [_, ..] unreachable)

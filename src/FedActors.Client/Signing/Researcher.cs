@@ -211,8 +211,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         try
         {
             await ResultExport.ExportAsync(
-                hub, $"{study.Name}.{earlier}", folder, progress with { WriteLine = _ => { } }, force: false,
-                cancellationToken);
+                hub, $"{study.Name}.{earlier}", folder, progress with { WriteLine = _ => { } }, cancellationToken);
             return source.Set(JobSource.ModelKey, JsonSerializer.Serialize(folder)).Open(study, Analyses);
         }
         catch (FaultException e) when (e.Faults[0].Number == JobFaults.UnknownJob)

@@ -34,6 +34,16 @@ public static class JobResults
         return (await hub.LoadAsync(model, cancellationToken)).Bytes;
     }
 
+    /// <summary>Notes that the caller has saved the job's model, so the hub's copy is no longer the only one.</summary>
+    /// <exception cref="FaultException">The caller has no such job.</exception>
+    public static async Task<SchedulerProtocol.CommandAccepted> ConfirmExportAsync(
+        OperatorHub hub, string name, CancellationToken cancellationToken)
+    {
+        var job = await hub.GetJobAsync(name, cancellationToken);
+        return await hub.AskAsync<SchedulerProtocol.CommandAccepted>(
+            new SchedulerProtocol.ConfirmExport(job.Name), cancellationToken);
+    }
+
     internal static async Task<HubReply> ListProgressAsync(
         OperatorHub hub, ListLetters request, CancellationToken cancellationToken)
     {

@@ -12,8 +12,8 @@ public static class HubFaults
     public static readonly FaultNumber JournalAltered = new(3008, ExitCode.VerificationFailed);
 
     /// <summary>The hub deletes a job's final model [90 days after its study has
-    /// ended](../deploy/backup.md#how-disk-use-grows). The database is intact and still holds the job's result and
-    /// audit trail.</summary>
+    /// ended](../deploy/backup.md#how-disk-use-grows), if a researcher has exported it. The database is intact and
+    /// still holds the job's result and audit trail.</summary>
     /// <remedy>Use an earlier export of your own or a colleague's. You can still print a finished job's result by
     /// running <c>fedactors job export</c> without <c>--out</c>. To retrain the model, propose a new study.</remedy>
     public static readonly FaultNumber ModelDeleted = new(3010, ExitCode.Refused);

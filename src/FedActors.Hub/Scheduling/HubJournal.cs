@@ -41,6 +41,7 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Message<SchedulerEvent.LedgersWitnessed>("ledgers-seen/1", "At", "Ledgers"),
         Message<SchedulerEvent.RecordsWitnessed>("records-seen/1", "At", "Heads"),
         Message<SchedulerEvent.ReviewAnnounced>("review-announced/1", "At", "Job"),
+        Message<SchedulerEvent.ModelExported>("model-exported/1", "At", "Job"),
         Message<SchedulerEvent.ModelDeleted>("model-deleted/1", "At", "Job"),
         Message<SchedulerEvent.SchedulerSnapshot>("scheduler-snapshot/1",
             "At", "Jobs", "Suspended", "Ledgers", "LastEnded", "Studies", "Records"),
@@ -51,7 +52,8 @@ public sealed class HubJournal(ExtendedActorSystem system) : JournalSerializer(s
         Part<GenerationName>("Id", "KeyId", "Members", "MemberKeys"),
         Part<ScheduledJob>(
             "Name", "Signed", "SubmittedAt", "Stage", "Reason", "IsToEnd", "IsPaused", "NominalPatients",
-            "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress", "IsReviewed", "IsModelDeleted"),
+            "Signers", "WantsNewestModel", "Readers", "Repeats", "Fault", "Progress", "IsReviewed", "IsModelDeleted",
+            "ExportedAt"),
         Part<JobPace>("Committed", "Since", "PerRound"),
         .. ProtocolRecords.Parts,
     ]);

@@ -1,16 +1,16 @@
 namespace FedActors.Hub.Scheduling;
 
 /// <summary>
-/// Decides when the hub deletes the sums, files and final models of studies that have ended. To keep a fast clock from
-/// deleting anything, a date counts only once a hospital has reported it too, which hospitals do in every answer about
-/// an approved study.
+/// Decides when the hub deletes the sums, files and exported models of studies that have ended. To keep a fast clock
+/// from deleting anything, a date counts only once a hospital has reported it too, which hospitals do in every answer
+/// about an approved study.
 /// </summary>
 internal sealed class ModelRetention(SchedulerMachine scheduler)
 {
     /// <summary>The timer's message.</summary>
     public sealed record Tick;
 
-    /// <summary>How long the hub keeps a final model after its study has ended.</summary>
+    /// <summary>How long the hub keeps an exported model after its study has ended.</summary>
     public static readonly TimeSpan Period = TimeSpan.FromDays(90);
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMinutes(1);

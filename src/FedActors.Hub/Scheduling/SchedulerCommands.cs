@@ -49,6 +49,9 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
             case Suspend suspend:
                 OnSuspend(suspend, sender);
                 break;
+            case ConfirmExport export:
+                TryChange(State.DecideExport(export.Job, Now), export.Job, fix: "", sender);
+                break;
             case NewestModelRequested wanted:
                 if (TryChange(State.DecideNewestModel(wanted.Job, Now), wanted.Job, fix: "", sender))
                     scheduler.Queue.Add(wanted.Job, isNew: false).AskHospitals();

@@ -69,6 +69,9 @@ public abstract record SchedulerEvent(DateTimeOffset At)
     /// <summary>A hospital of the job's study has said that its officer sees each result first.</summary>
     public sealed record ReviewAnnounced(DateTimeOffset At, string Job) : SchedulerEvent(At);
 
+    /// <summary>A researcher has saved the job's result with its model and its network.</summary>
+    public sealed record ModelExported(DateTimeOffset At, string Job) : SchedulerEvent(At);
+
     /// <summary>The job's study ended long ago, so the hub no longer keeps its final model and its network.</summary>
     public sealed record ModelDeleted(DateTimeOffset At, string Job) : SchedulerEvent(At);
 

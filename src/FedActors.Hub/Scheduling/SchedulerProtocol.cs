@@ -172,6 +172,10 @@ public static class SchedulerProtocol
     /// result. Answered like <see cref="Submit"/>, before they have done so.</summary>
     public sealed record NewestModelRequested(string Job) : IJobCommand;
 
+    /// <summary>Researcher → scheduler. The job's model is on the researcher's disk. Answered like
+    /// <see cref="Submit"/>.</summary>
+    public sealed record ConfirmExport(string Job) : IJobCommand;
+
     /// <summary>Researcher → scheduler. Asks the hospitals to encrypt the key of a released result to their new key.
     /// Answered by <see cref="WrappedKeys"/>.</summary>
     /// <param name="Result">As <see cref="SealedResult.ComputeHash"/>.</param>

@@ -33,6 +33,9 @@ public sealed record ScheduledJob(
     /// journal.</summary>
     public bool IsModelDeleted { get; init; }
 
+    /// <summary>When a researcher first saved the job's result with its model; null if nobody has.</summary>
+    public DateTimeOffset? ExportedAt { get; init; }
+
     /// <summary>Whether the job has ended, and waits only for the release of its newest model.</summary>
     public bool WantsNewestModel { get; init; }
 
@@ -120,12 +123,14 @@ internal sealed record SchedulerState
         return jobs.SelectMany(job => job.ListNeededFiles(hasEnded)).Concat(hasEnded ? [] : plan.ListFiles());
     }
 
-    /// <summary>The ended jobs that still have their models, although their studies ended before this time.</summary>
+    /// <summary>The ended jobs that still have their models, although their studies ended before this time. A released
+    /// model that nobody has exported is not among them, because the hub has its only copy.</summary>
     public List<ScheduledJob> ListJobsWithModelsToDelete(DateTimeOffset endedBefore)
     {
         var newestVersions = Proposals.GroupBy(proposal => proposal.Study.Plan.Name).Select(Enumerable.Last);
         var studies = newestVersions.Where(HadEnded).Select(proposal => proposal.Study.Plan.Name).ToHashSet();
-        var candidates = Jobs.Where(job => job.Stage.IsOver() && !job.IsModelDeleted);
+        var candidates = Jobs.Where(job => job.Stage.IsOver() && !job.IsModelDeleted)
+            .Where(job => job.Signers.IsEmpty || job.ExportedAt is not null);
         return [.. candidates.Where(job => studies.Contains(job.Signed.Terms.Study))];
 
         bool HadEnded(SchedulerEvent.StudyProposed version) => version.Study.Plan.IsRetracted
@@ -189,6 +194,14 @@ internal sealed record SchedulerState
     {
         { Stage: JobStage.Failed or JobStage.Aborted, Signers.IsEmpty: true } =>
             Decision<SchedulerEvent>.Accept(new SchedulerEvent.NewestModelAsked(now, job)),
+        _ => Decision<SchedulerEvent>.Accept(),
+    };
+
+    /// <summary>Notes the first export of a released result.</summary>
+    public Decision<SchedulerEvent> DecideExport(string job, DateTimeOffset now) => Find(job) switch
+    {
+        { Signers.IsEmpty: false, ExportedAt: null } =>
+            Decision<SchedulerEvent>.Accept(new SchedulerEvent.ModelExported(now, job)),
         _ => Decision<SchedulerEvent>.Accept(),
     };
 
@@ -275,6 +288,7 @@ internal sealed record SchedulerState
                 Progress = null,
                 Signers = [],
                 IsModelDeleted = false,
+                ExportedAt = null,
                 Repeats = existing.Repeats + 1,
             }),
         SchedulerEvent.JobSubmitted e when Find(e.Job) is null =>
@@ -300,6 +314,8 @@ internal sealed record SchedulerState
         SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
         SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } existing =>
             WithJob(existing with { IsReviewed = true }),
+        SchedulerEvent.ModelExported e when Find(e.Job) is { } existing =>
+            WithJob(existing with { ExportedAt = e.At }),
         SchedulerEvent.ModelDeleted e when Find(e.Job) is { } existing =>
             WithJob(existing with { IsModelDeleted = true }),
         SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),

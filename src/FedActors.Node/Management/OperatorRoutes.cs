@@ -53,6 +53,7 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
             .WithMetadata(new RequestSizeLimitAttribute(AttachedFile.MaxBytes));
         routes.MapGet("/files/{study}/{sha256}/{part}", SendFilePartAsync);
         routes.MapGet("/models/{job}", SendModelAsync);
+        routes.MapPut("/models/{job}/exported", ConfirmExportAsync);
     }
 
     public void Add<TRequest>(OperatorCommand<TRequest> command) where TRequest : OperatorRequest
@@ -117,6 +118,15 @@ internal sealed class OperatorRoutes(IEndpointRouteBuilder routes, OperatorHub h
         for (var index = 0; index < numbers.Length; index += PieceBytes)
             await response.Body.WriteAsync(
                 numbers.Slice(index, Math.Min(PieceBytes, numbers.Length - index)), cancellationToken);
+    }
+
+    private async Task<NoContent> ConfirmExportAsync(
+        string job, HttpContext context, CancellationToken cancellationToken)
+    {
+        var asked = ForCaller(context);
+        var action = new HubAction("model saved", $"job={job}", [Role.Researcher], IsJournaled: false);
+        await CommandGuard.RunAsync(asked, action, () => JobResults.ConfirmExportAsync(asked, job, cancellationToken));
+        return TypedResults.NoContent();
     }
 
     private async Task<IResult> ListMissingFilesAsync(

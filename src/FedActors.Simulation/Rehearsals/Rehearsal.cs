@@ -255,7 +255,7 @@ public sealed class Rehearsal : IAsyncDisposable
             var folder = _study.IsFromFile ? Path.Combine(parent, job.Context.ShortName) : _folder;
             // The folder of a study's job holds the earlier rehearsal's result, which another federation signed.
             var force = _study.IsFromFile || Force;
-            var result = await ResultExport.ExportAsync(hub, name, folder, _progress, force, cancellationToken);
+            var result = await ResultExport.SaveAsync(hub, name, folder, _progress, force, cancellationToken);
             outcomes.Add(new PlannedOutcome(job.Context.ShortName, folder, result, Fault: null));
         }
         if (_study.Plan is { } plan)

@@ -55,6 +55,18 @@ public sealed class ModelRetentionTests : IDisposable
     }
 
     [Test]
+    public void A_model_stays_until_somebody_has_exported_it()
+    {
+        ConfirmExport();
+        EndJob(JobStage.Done, isExported: false);
+        Assert.That(ReportDate(4000, 4000).Events, Is.Empty, "A confirmation before the result does not count.");
+
+        ConfirmExport();
+
+        Assert.That(ReportDate(4001, 4001).Events.Single(), Is.TypeOf<SchedulerEvent.ModelDeleted>());
+    }
+
+    [Test]
     public void An_amendment_that_extends_the_study_keeps_its_models()
     {
         EndJob(JobStage.Done);
@@ -122,12 +134,18 @@ public sealed class ModelRetentionTests : IDisposable
     private void Amend(StudyPlan plan) => _scheduler.Apply(new SchedulerEvent.StudyProposed(
         LastDay.AddDays(-100), new SignedStudy(default, plan with { Version = 2 }, "ada", default)));
 
-    private void EndJob(JobStage stage) => _scheduler.Apply(
-        new SchedulerEvent.JobEnded(LastDay.AddDays(-150), Job, stage, "")
+    private void EndJob(JobStage stage, bool isExported = true)
+    {
+        _scheduler.Apply(new SchedulerEvent.JobEnded(LastDay.AddDays(-150), Job, stage, "")
         {
             Signers = stage == JobStage.Done ? _study.Plan.Hospitals : [],
             Progress = new JobPace(3, LastDay.AddDays(-150), TimeSpan.Zero),
         });
+        if (isExported)
+            ConfirmExport();
+    }
+
+    private void ConfirmExport() => _scheduler.Handle(new SchedulerProtocol.ConfirmExport(Job), Peer.Nobody, LastDay);
 
     // Both numbers count from the study's last day.
     private Reaction ReportDate(int hubDays, int hospitalDays)

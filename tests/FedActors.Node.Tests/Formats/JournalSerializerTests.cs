@@ -111,6 +111,7 @@ public sealed class JournalSerializerTests : ActorTest
         (new SchedulerEvent.RecordsWitnessed(At, [Records]), "records-seen/1"),
         (new SchedulerEvent.ReviewAnnounced(At, "job"), "review-announced/1"),
         (new SchedulerEvent.ModelDeleted(At, "job"), "model-deleted/1"),
+        (new SchedulerEvent.ModelExported(At, "job"), "model-exported/1"),
         (Snapshot, "scheduler-snapshot/1"),
         (new LedgerHeadsSeen([Head]), "heads-witnessed/1"),
     ];

@@ -126,7 +126,7 @@ internal static class OperatorCommands
         CancellationToken cancellationToken)
     {
         var result =
-            await ResultExport.ExportAsync(hubEndpoint, job, folder, terminal.ToProgress(), force, cancellationToken);
+            await ResultExport.SaveAsync(hubEndpoint, job, folder, terminal.ToProgress(), force, cancellationToken);
         if (!isJson)
         {
             ResultTablePrinter.PrintDropped(terminal.Output, result);
