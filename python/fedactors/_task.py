@@ -39,7 +39,7 @@ class Task:
     """The target's classes or labels, in the order of their numbers. Empty for other targets."""
 
     wants_pictures: bool = False
-    """Whether ``send`` passes pictures on. Only a simulation asks for them, once, for its report."""
+    """Whether ``send`` passes pictures on. Only a simulation asks for them, once, for ``patient-data.html``."""
 
 
 @dataclass(frozen=True)

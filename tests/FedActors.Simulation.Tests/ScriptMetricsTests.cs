@@ -64,7 +64,9 @@ public sealed class ScriptMetricsTests
         Assert.That(new[] { summary.Federated.Main, summary.Pooled.Main, summary.Alone.Mean.Main },
             Is.All.EqualTo(0.13).Within(1e-6));
         Assert.That(summary.ExplainMissingComparisons(), Is.Empty);
-        Assert.That(Report, Does.Contain("data:image/png;base64,iVBORw==").And.Contain("&lt;b&gt;worst"));
+        Assert.That(Report, Does.Not.Contain("data:image").And.Not.Contain("&lt;b&gt;worst"));
+        Assert.That(File.ReadAllText(PathOf("out", "patient-data.html")),
+            Does.Contain("data:image/png;base64,iVBORw==").And.Contain("&lt;b&gt;worst"));
         Assert.That(Directory.GetFiles(PathOf("out", "trainers", "h0"), "*.images.json", SearchOption.AllDirectories),
             Is.Empty, "a hospital's own node never asks for pictures");
     }

@@ -109,7 +109,7 @@ class DiceTests(SimulationCase):
         self.assertRegex(" ".join(fit.warnings), "FA-4093[^.]*'t2' does not fit its row's first image")
 
     def assert_overlays(self, fit):
-        report = (fit.folder / "report.html").read_text()
+        report = (fit.folder / "patient-data.html").read_text()
         overlay = r'<image href="data:image/png;base64,(.*?)".*?"truth" d="(.*?)".*?"predicted" d="(.*?)"'
         pictures = re.findall(overlay, html.unescape(report), re.DOTALL)
         self.assertEqual(len(pictures), 3 + 3 + 3 + 2)
@@ -122,4 +122,4 @@ class DiceTests(SimulationCase):
         self.assertEqual(predicted, "")
         self.assertEqual(pictures[3][1], pictures[3][2])
         with_images = [path.name for path in fit.folder.glob("*.*") if b"image/png" in path.read_bytes()]
-        self.assertEqual(with_images, ["report.html"])
+        self.assertEqual(with_images, ["patient-data.html"])

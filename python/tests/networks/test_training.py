@@ -139,7 +139,9 @@ class TrainingTests(SimulationCase):
         )
         run("predict", fit.folder, "--data", "new.csv", "--data", "scans", "--report", "images.html")
 
-        for page in (fit.folder / "report.html", Path("images.html")):
+        self.assertNotRegex((fit.folder / "report.html").read_text(), r"data:image|\.tif")
+        for page in (fit.folder / "patient-data.html", Path("images.html")):
+            self.assertEqual(page.stat().st_mode & 0o777, 0o600)
             pattern = r'<img src="data:image/png;base64,(.*?)".*?Truth: (yes|no)\.<br>(\d+)\.tif'
             figures = re.findall(pattern, html.unescape(page.read_text()), re.DOTALL)
             self.assertGreaterEqual(len(figures), 8)

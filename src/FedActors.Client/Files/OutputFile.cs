@@ -1,3 +1,5 @@
+using System.Text;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Files;
@@ -67,6 +69,11 @@ public static class OutputFile
 
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
     public static void Write(string path, byte[] content) => Write(path, () => File.WriteAllBytes(path, content));
+
+    /// <summary>Writes patient data into a file that only its owner can read.</summary>
+    /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
+    public static void WritePrivate(string path, string text) =>
+        Write(path, () => PrivateFile.ReplaceShared(path, Encoding.UTF8.GetBytes(text)));
 
     private static bool IsReplaceable(string path, Func<bool> isOwn)
     {

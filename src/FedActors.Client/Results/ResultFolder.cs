@@ -43,7 +43,7 @@ public sealed class ResultFolder(string path)
     public static readonly ImmutableArray<string> ReservedNames =
     [
         "result.json", "report.html", "summary.json", "rounds.jsonl", SignatureFile.Name, OutdatedMarkerFile,
-        AdaptationFolder.SummaryFile, .. ModelFiles,
+        AdaptationFolder.SummaryFile, ReportView.PatientDataFile, .. ModelFiles,
     ];
 
     /// <summary>Whether a table or a figure may replace a file that belongs to no result.</summary>
@@ -211,7 +211,8 @@ public sealed class ResultFolder(string path)
         if (!Force && files.Keys.Except(previousFiles).FirstOrDefault(Contains) is { } foreign)
             throw CreateForeignFileFault(foreign);
         // With these two written first, a second attempt recognises the files of an interrupted one.
-        foreach (var name in previousFiles.Except(["result.json", SignatureFile.Name]))
+        var outdated = previousFiles.Except(["result.json", SignatureFile.Name]).Append(ReportView.PatientDataFile);
+        foreach (var name in outdated)
             TryDelete(GetPath(name));
         var ordered = files.OrderBy(file => file.Key != SignatureFile.Name).ThenBy(file => file.Key != "result.json");
         foreach (var (name, content) in ordered)
@@ -228,7 +229,7 @@ public sealed class ResultFolder(string path)
     }
 
     /// <summary>Writes the report, and the card of a trained model. If a simulation has compared models, also writes
-    /// <c>summary.json</c>.</summary>
+    /// <c>summary.json</c>. Whatever shows a single patient goes to a page that only its owner can read.</summary>
     /// <param name="study">The job's study; null if it is unknown.</param>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteReport(ReportView view, StudyPlan? study = null)
@@ -237,6 +238,11 @@ public sealed class ResultFolder(string path)
             Write(ModelCard, Encoding.UTF8.GetBytes(PageRenderer.Render(new ModelCardView(view) { Study = study })));
         if (view.Comparison?.Summary is { } summary)
             Write("summary.json", [.. JsonSerializer.SerializeToUtf8Bytes(summary, MetricsJson.Indented), (byte)'\n']);
+        var patientPage = GetPath(ReportView.PatientDataFile);
+        if (view.HasPatientData)
+            OutputFile.WritePrivate(patientPage, PageRenderer.Render<PatientDataPage>(view));
+        else
+            TryDelete(patientPage);
         Write("report.html", Encoding.UTF8.GetBytes(PageRenderer.Render(view)));
     }
 
@@ -272,6 +278,11 @@ public sealed class ResultFolder(string path)
             .ToImmutableArray());
         return (summary, rounds);
     }
+
+    /// <summary>Whether the report of a finished run embeds an image, as those of version 5.0 did.</summary>
+    /// <exception cref="FaultException">FA-3007: the report cannot be read.</exception>
+    public bool HasImagesInReport() =>
+        Read("report.html", page => page.Contains("\"data:image/", StringComparison.Ordinal));
 
     private static string DescribeOrigin(ResultEvidence evidence)
     {

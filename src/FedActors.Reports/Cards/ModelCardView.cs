@@ -19,7 +19,7 @@ public sealed record ModelCardView(ReportView Report)
 
     /// <summary>The report without a simulation's own counts. They hide no small group, and a card travels with its
     /// model.</summary>
-    public ReportView Published => Report with { Comparison = null, Notes = [] };
+    public ReportView Published => Report with { Comparison = null, Notes = [], DataNotes = [] };
 
     /// <summary>The mean of a simulation's tests at unseen hospitals, as sentences; null if it has none. Their rows
     /// hide no small count, so only the simulation's report has them.</summary>

@@ -3,7 +3,7 @@ using System.Text;
 namespace FedActors.Reports.Comparisons;
 
 /// <summary>One slice of a test patient's image with the outlines of one class. This is patient data, so only a
-/// simulation's report may show it.</summary>
+/// simulation's <see cref="PatientDataPage"/> may show it.</summary>
 /// <param name="Width">The mask's width in pixels. The image is stretched to it.</param>
 /// <param name="Truth">The outline of the true mask, from <see cref="Trace"/>.</param>
 /// <param name="Predicted">The outline of the predicted mask.</param>

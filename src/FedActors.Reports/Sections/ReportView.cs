@@ -11,6 +11,9 @@ namespace FedActors.Reports.Sections;
 /// <param name="DataDescription">The job's own words. A hub does not know them.</param>
 public sealed record ReportView(JobResult Result, DataDescription DataDescription)
 {
+    /// <summary>The page beside the report that only its owner can read.</summary>
+    public const string PatientDataFile = "patient-data.html";
+
     /// <summary>The model that the job has trained; null if it has none.</summary>
     public ModelMetadata? Model { get; init; } = Result.ModelMetadata;
 
@@ -19,6 +22,16 @@ public sealed record ReportView(JobResult Result, DataDescription DataDescriptio
 
     /// <summary>What a simulation found in the tables of single hospitals, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>What a simulated training noticed while it read the data. These notes may name a row or a file.
+    /// </summary>
+    public ImmutableArray<string> DataNotes { get; init; } = [];
+
+    /// <summary>Whether there is anything for the <see cref="PatientDataPage"/>.</summary>
+    public bool HasPatientData => HasImages || !DataNotes.IsEmpty;
+
+    internal bool HasImages =>
+        Comparison is { Images.IsEmpty: false } or { Pictures.IsEmpty: false } or { Overlays.IsEmpty: false };
 
     /// <summary>The access level that a real study of this simulated job would need, in a sentence; otherwise null.
     /// </summary>

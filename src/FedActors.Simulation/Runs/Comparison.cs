@@ -107,6 +107,10 @@ internal sealed class Comparison : IDisposable
     {
         if (!WasFinished(finished) || _results.Read() is not { } saved)
             return null;
+        var lacksNotes = _job.Opened.Notes.Except(finished.Result.Warnings.Select(warning => warning.Text)).Any()
+            && !_results.Contains(ReportView.PatientDataFile);
+        if (lacksNotes || _results.HasImagesInReport())
+            return null;
         var stored = saved.Summary;
         if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || IsComparisonRequested && !stored.IsCompared)
             return null;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Comparisons;
+using FedActors.Reports.Sections;
 using FedActors.Reports.Wording;
 using FedActors.Tables.Patients;
 
@@ -45,6 +46,9 @@ public sealed record RunOutcome(JobResult Result, DataDescription DataDescriptio
     public string? DefaultAccess { get; init; }
 
     public string Report => Path.Combine(OutDirectory, "report.html");
+
+    /// <summary>The page with images and rows of single patients. Most runs have none.</summary>
+    public string PatientDataPage => Path.Combine(OutDirectory, ReportView.PatientDataFile);
 }
 
 /// <summary>A simulated training, with the models that it is compared with.</summary>

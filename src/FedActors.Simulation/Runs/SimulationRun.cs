@@ -93,12 +93,15 @@ public sealed class SimulationRun
         if (_comparison?.FindStored(finished) is { } stored)
             return outcome with { Result = _comparison.WarnOfGap(result, stored.Summary), Comparison = stored };
 
-        var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text));
+        var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text)).ToList();
+        // The report of a statistic only counts its notes.
+        List<string> dataNotes = _comparison is null ? [] : [.. notes.Intersect(_job.Opened.Notes)];
         var view = new ReportView(result, outcome.DataDescription)
         {
             IsSimulation = true,
             Access = $"{_job.Opened.Access}",
-            Notes = [.. notes, .. _findings.List()],
+            Notes = [.. notes.Except(dataNotes), .. _findings.List()],
+            DataNotes = [.. dataNotes],
         };
         var results = claim?.Take() ?? new ResultFolder(folder);
         if (_comparison is null)

@@ -49,7 +49,7 @@ public sealed class BrainTumourTests
         var summary = ReadJson("summary.json");
         JsonNode[] models = [summary["federated"]!, summary["pooled"]!, .. summary["alone"]!["byHospital"]!.AsArray()!];
         Assert.That(models.Select(model => (double?)model["dice"]), Has.Exactly(6).InRange(0.0, 1.0));
-        Assert.That(File.ReadAllText(Path.Combine(_folder, "report.html")),
+        Assert.That(File.ReadAllText(Path.Combine(_folder, "patient-data.html")),
             Does.Contain("synthetic-1").And.Contain("Blue: true. Orange: predicted.").And.Contain("image/png"));
     }
 

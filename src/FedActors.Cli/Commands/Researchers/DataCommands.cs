@@ -125,8 +125,7 @@ internal static class DataCommands
                     () => PageRenderer.IsImagesReport(File.ReadAllText(reportPath)));
                 var html = await ImagePage.RenderAsync(
                     model, predictor.Table, predictor.RawOutputs, ListImageFolders(dataPaths), cancellationToken);
-                using (var file = OutputFile.Create(reportPath))
-                    file.Write(html);
+                OutputFile.WritePrivate(reportPath, html);
                 terminal.ProgressText.WriteLine($"Report: {reportPath}");
             }
             terminal.WriteNotes(predictor.Notes);

@@ -153,6 +153,8 @@ internal static class SimulateCommand
             ComparisonText.Print(console, comparison);
         else
             ResultTablePrinter.Print(console, outcome.Result);
+        if (File.Exists(outcome.PatientDataPage))
+            console.WriteLine($"Patient data, not for sharing: {outcome.PatientDataPage}");
         console.WriteLine($"Report: {outcome.Report}");
     }
 
