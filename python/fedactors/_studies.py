@@ -482,7 +482,7 @@ def _send_plan(plan: Settings, reason: str | None, identity: PathLike | None, ou
     return Study(call("notebook", "propose", request=request, identity=identity)["study"], identity, out)
 
 
-def _write_plan(plan: Any, target: Mapping[str, str], dictionary: Any, identity: PathLike | None) -> Path:
+def _write_plan(plan: Any, target: Mapping[str, Any], dictionary: Any, identity: PathLike | None) -> Path:
     if not isinstance(plan, Mapping):
         raise TypeError("This plan is a file already.")
     with tempfile.TemporaryDirectory() as folder:

@@ -108,7 +108,7 @@ public sealed partial class ReferenceTests
     private static partial Regex ShellBlock();
 
     // The arguments of fedactors, up to a comment.
-    [GeneratedRegex(@"^ *(?:sudo -u fedactors )?fedactors ([^#\n]+)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^ *(?:sudo -u fedactors )?fedactors ([^#<\n]+)", RegexOptions.Multiline)]
     private static partial Regex Invocation();
 
     [GeneratedRegex(@"([a-z0-9-]+) [={]")]

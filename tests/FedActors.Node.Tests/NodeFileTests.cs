@@ -137,7 +137,7 @@ public sealed class NodeFileTests
             "node.hub.management.port");
         yield return Case("node { role = hub, hub { management { password = x } } }", InputFaults.UnknownKey,
             "node.hub.management.password");
-        yield return Case("node { role = hub, hub { petabridge-port = off } }", InputFaults.WrongType,
+        yield return Case("node { role = hub, hub { petabridge-port = some } }", InputFaults.WrongType,
             "node.hub.petabridge-port");
         // 7072 is the default port for operators.
         foreach (var port in (int[])[7071, 7072])

@@ -306,9 +306,8 @@ public sealed record OperatorHub(IActorRef Scheduler, Func<ImmutableArray<HubNod
     private Fault CreateNotLeadingFault() => Nodes().FirstOrDefault(node => node.IsLeader) is { } leader
         ? new Fault(InfrastructureFaults.NodeNotLeading,
             $"This node does not lead the hub. The leader is {leader.Address}.", "",
-            "Add --identity to find the leader automatically. Alternatively, run the command on the leader's machine, "
-                + $"or connect to it with 'ssh -L 7072:127.0.0.1:PORT {leader.Host}', where PORT is the leader's "
-                + "management port.")
+            $"Add --identity to find the leader automatically. Alternatively, run the command on {leader.Host} as the "
+                + "hub's user, and specify the leader's management port with --node.")
         : new Fault(InfrastructureFaults.NodeNotLeading, "The hub has no leader at the moment.", "",
             "Try again in a moment. A majority of the hub's nodes must be running. 'cluster show' lists them.");
 

@@ -312,13 +312,18 @@ internal sealed record SchedulerState
             WithEndedJob(existing, e),
         SchedulerEvent.LedgersWitnessed e => this with { Witness = Witness.Remember(e.Ledgers) },
         SchedulerEvent.RecordsWitnessed e => this with { Records = Records.Remember(e.Heads) },
+        SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
+        _ => MarkJob(@event),
+    };
+
+    private SchedulerState MarkJob(SchedulerEvent @event) => @event switch
+    {
         SchedulerEvent.ReviewAnnounced e when Find(e.Job) is { } existing =>
             WithJob(existing with { IsReviewed = true }),
         SchedulerEvent.ModelExported e when Find(e.Job) is { } existing =>
             WithJob(existing with { ExportedAt = e.At }),
         SchedulerEvent.ModelDeleted e when Find(e.Job) is { } existing =>
             WithJob(existing with { IsModelDeleted = true }),
-        SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
         _ => throw new InvalidOperationException(
             $"The scheduler's journal holds a {@event.GetType().Name} that cannot follow."),
     };

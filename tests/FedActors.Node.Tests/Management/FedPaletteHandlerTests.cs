@@ -38,7 +38,7 @@ public sealed class FedPaletteHandlerTests : ActorTest
     {
         await using var federation = new SmallFederation();
 
-        var hub = await federation.StartHub();
+        var hub = await federation.StartHub("");
 
         Assert.That(hub.System.Settings.Config.HasPath("petabridge.cmd.port"), Is.False);
     }

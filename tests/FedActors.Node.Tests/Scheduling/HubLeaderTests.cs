@@ -130,7 +130,7 @@ public sealed class HubLeaderTests : VirtualTimeTest
             var refused = Assert.ThrowsAsync<FaultException>(() => node.GetViewAsync(CancellationToken.None))!;
             Assert.That(refused.ExitCode, Is.EqualTo(ExitCode.NotReady));
             Assert.That(refused.Message, Does.StartWith("FA-7102: ").And.Contain("The leader is hub2.example.org:7074.")
-                .And.Contain("7072:127.0.0.1:PORT hub2.example.org'"));
+                .And.Contain("run the command on hub2.example.org"));
         }
     }
 
