@@ -57,7 +57,8 @@ public sealed class ScriptMetricsTests
     public async Task A_simulation_compares_a_declared_metric_by_hospital_and_shows_the_programs_pictures()
     {
         var outcome = await RunAsync(Dice, "metrics={'dice': (volume % 3 / 10 + 0.03)[::-1]}, "
-            + "pictures={'<b>worst': b'\\x89PNG'}", compares: true);
+            + "pictures=(task.folder / f'asked-{task.wants_pictures}').touch() or {'<b>worst': b'\\x89PNG'}",
+            compares: true);
 
         var summary = outcome.Summary;
         Assert.That(summary.Federated.ByHospital!.Select(one => one.Main), Is.EqualTo([0.03, 0.13, 0.23]).Within(1e-6));
@@ -67,8 +68,9 @@ public sealed class ScriptMetricsTests
         Assert.That(Report, Does.Not.Contain("data:image").And.Not.Contain("&lt;b&gt;worst"));
         Assert.That(File.ReadAllText(PathOf("out", "patient-data.html")),
             Does.Contain("data:image/png;base64,iVBORw==").And.Contain("&lt;b&gt;worst"));
-        Assert.That(Directory.GetFiles(PathOf("out", "trainers", "h0"), "*.images.json", SearchOption.AllDirectories),
-            Is.Empty, "a hospital's own node never asks for pictures");
+        var marks = Directory.GetFiles(PathOf("out", "trainers", "h0"), "asked-*", SearchOption.AllDirectories);
+        Assert.That(marks, Has.One.Items.And.All.EndsWith("False"), "a hospital's own node never asks for pictures");
+        Assert.That(Directory.GetFiles(PathOf("out", "trainers"), "*.csv", SearchOption.AllDirectories), Is.Empty);
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using FedActors.Client.Files;
 using FedActors.Client.Results;
 using FedActors.Datasets.Faults;
 using FedActors.Hospital.Records;
@@ -6,6 +7,7 @@ using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
+using FedActors.Runners.Scripts.Folders;
 
 namespace FedActors.Simulation.Patients;
 
@@ -85,6 +87,17 @@ public sealed class OutputFolder : IDisposable
 
     /// <summary>Where the scripts work.</summary>
     public string TrainerFolder => System.IO.Path.Combine(System.IO.Path.GetFullPath(Path), "trainers");
+
+    /// <summary>Closes the scripts' folders to other accounts, because they receive copies of the patients.</summary>
+    /// <exception cref="FaultException">FA-3001: the folder cannot be created.</exception>
+    public void ProtectTrainerFolder() => OutputFile.Write(Path, () => PrivateFile.EnsureFolder(TrainerFolder));
+
+    /// <summary>Deletes the scripts' copies of the patients, so that they are not shared with the results.</summary>
+    public async Task DeletePatientsAsync()
+    {
+        foreach (var folder in Directory.Exists(TrainerFolder) ? Directory.GetDirectories(TrainerFolder) : [])
+            await WorkFolder.DeletePatientsAsync(folder);
+    }
 
     /// <summary>The folder of another job's run, next to this one.</summary>
     public static string GetSiblingPath(string path, string job) =>

@@ -75,6 +75,9 @@ internal sealed class Comparison : IDisposable
             Folder.Empty();
         }
 
+        if (Model.Metadata.Script is not null)
+            Folder.ProtectTrainerFolder();
+
         // Built-in models train their baselines concurrently. A script's baselines would compete with it for resources
         // such as a GPU.
         if (IsComparisonRequested && IsBuiltIn)

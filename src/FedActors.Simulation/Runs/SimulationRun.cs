@@ -66,7 +66,10 @@ public sealed class SimulationRun
             : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
         var run = new SimulationRun(job, options, comparison, leaveOneOut) { Observer = observer };
-        return await run.RunAsync(cancellationToken);
+        var outcome = await run.RunAsync(cancellationToken);
+        if (comparison is not null)
+            await comparison.Folder.DeletePatientsAsync();
+        return outcome;
     }
 
     // A fold keeps no journal and no ledger. Masks would take time, and change no sum.

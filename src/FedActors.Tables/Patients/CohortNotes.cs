@@ -87,7 +87,7 @@ internal sealed class CohortNotes(Table table)
                 $"Patients with records at several hospitals: {shared:#,0}. Each counts once, and is in the same set ")
                 + $"(training or test) everywhere. {string.Join(' ', DescribeSharedPatients().Take(MaxNamed))}");
 
-        // Names rows instead of patients, because the report repeats the notes.
+        // Names rows instead of patients, because logs and pages repeat the notes.
         IEnumerable<string> DescribeSharedPatients() => Enumerable.Range(0, table.Rows)
             .Where(row => isShared[patientOf[row]] && getHospitalIndex(row) >= 0).GroupBy(getHospitalIndex)
             .Select(rows =>

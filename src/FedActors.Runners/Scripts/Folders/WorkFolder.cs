@@ -7,7 +7,7 @@ using FedActors.Runners.Processes;
 namespace FedActors.Runners.Scripts.Folders;
 
 /// <summary>Names, finds and cleans the folders where scripts work.</summary>
-internal static class WorkFolder
+public static class WorkFolder
 {
     /// <summary>Says whose patients the folder holds. It exists while the folder holds patients.</summary>
     public const string PatientsNameFile = "patients-of.txt";
