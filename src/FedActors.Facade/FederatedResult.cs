@@ -69,7 +69,7 @@ public sealed class FederatedResult
 
     /// <summary>Writes the same files as the command line, including <c>result.json</c>, <c>report.html</c>, any
     /// signatures, and <c>model.onnx</c> for a built-in model.</summary>
-    /// <param name="folder">Created if necessary. A saved simulation or the same job's result in it is replaced.</param>
+    /// <param name="folder">Created if necessary. A saved simulation or the same job's result is replaced.</param>
     /// <exception cref="FedActorsException">A file cannot be written, or would replace another job's signed result or a
     /// file that <see cref="Save(string)"/> did not write.</exception>
     public void Save(string folder) => Save(folder, force: false);

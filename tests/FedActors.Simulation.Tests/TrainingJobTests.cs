@@ -140,8 +140,8 @@ public sealed class TrainingJobTests : IDisposable
         await File.WriteAllTextAsync(usersFile, """{ "mine": 1 }""");
 
         Assert.That(() => model.Save(_folder.FullName), Throws.Exception.With.Property("Code").EqualTo("FA-3003"));
-        File.Move(usersFile, Path.Combine(_folder.FullName, "model.mine"));
-        model.Save(_folder.FullName);
+        File.Copy(usersFile, Path.Combine(_folder.FullName, "model.mine"));
+        model.Save(_folder.FullName, force: true);
         table.Save(_folder.FullName);
 
         Assert.That(_folder.GetFiles("model*").Select(file => file.Name), Is.EqualTo(["model.mine"]));

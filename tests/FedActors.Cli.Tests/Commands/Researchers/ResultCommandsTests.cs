@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
 using FedActors.Client.Connection;
+using FedActors.Client.Faults;
 using FedActors.Client.Results;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
@@ -267,6 +268,22 @@ public sealed class ResultCommandsTests
         Assert.That(Verify(office).Output, Does.Contain("replaced the key of milan").And.Not.Contain("key of paris"));
     }
 
+    [Test]
+    public void An_export_replaces_only_the_same_jobs_result_unless_it_is_forced()
+    {
+        using var other = new Office("berlin", "milan", "paris");
+        ResultVerdict[] verdicts = [ResultVerdict.Computed, ResultVerdict.Computed, ResultVerdict.Computed];
+        Export(_office, verdicts);
+        Export(_office, verdicts);
+
+        var refused = Assert.Throws<FaultException>(() => Export(other, verdicts))!;
+
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
+        Assert.That(Verify(_office).ExitCode, Is.Zero);
+        Export(other, force: true, verdicts);
+        Assert.That(Verify(other).ExitCode, Is.Zero);
+    }
+
     private static void AssertFails((int ExitCode, string Output, string Error) run, params string[] texts)
     {
         Assert.That(run.ExitCode, Is.EqualTo(6), run.Error);
@@ -278,7 +295,9 @@ public sealed class ResultCommandsTests
         Fedactors.RunHere(["result", "verify", _folder, "--fingerprint", $"{office.Federation.Fingerprint}", .. more]);
 
     // The first hospitals give these verdicts. The others are away.
-    private void Export(Office office, params ResultVerdict[] verdicts)
+    private void Export(Office office, params ResultVerdict[] verdicts) => Export(office, force: false, verdicts);
+
+    private void Export(Office office, bool force, ResultVerdict[] verdicts)
     {
         var plan = PlanModel();
         var weights = GlobalModel.Of([.. Enumerable.Repeat(0.5, plan.Model.Layout.Length)]);
@@ -301,7 +320,7 @@ public sealed class ResultCommandsTests
         var evidence = new ResultEvidence(claim, [.. answers], [.. hub.Members.Bytes]);
         var notes = new StringBuilder();
         var log = new ProgressLog(line => notes.AppendLine(line), TimeProvider.System);
-        new ResultExport(result.ToBytes(), weights, evidence).Write(_folder, log);
+        new ResultExport(result.ToBytes(), weights, evidence) { Force = force }.Write(_folder, log);
         _notes = notes.ToString();
     }
 
