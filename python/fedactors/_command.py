@@ -13,6 +13,7 @@ from typing import Any, Union
 import numpy as np
 
 from . import _bundled, _passphrases, _server
+from ._display import escape_controls
 from .networks._inputs import Image, Mask
 
 PathLike = Union[str, "os.PathLike[str]"]
@@ -31,7 +32,7 @@ class JobError(RuntimeError):
         """The number of the first fault, such as ``FA-1070``."""
 
     def __str__(self) -> str:
-        return "\n".join(_describe(fault) for fault in self.faults)
+        return escape_controls("\n".join(_describe(fault) for fault in self.faults))
 
 
 def call(*arguments: str, request: Mapping[str, Any] | None = None, identity: PathLike | None = None) -> Any:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Literal
 
 from . import _frames
 from ._command import JobError, PathLike, call, locate
+from ._display import escape_controls, escape_html
 from ._extras import optional_imports
 from ._networks import restore_masks
 
@@ -175,7 +176,7 @@ class Result(Model):
         ``own_patients`` evaluates each hospital's models on its own test patients."""
         self.warnings = [f"{warning['code']}: {warning['text']}" for warning in self.json["warnings"]]
         for warning in self.warnings:
-            warnings.warn(warning, JobWarning, stacklevel=_find_caller())
+            warnings.warn(escape_controls(warning), JobWarning, stacklevel=_find_caller())
 
     @property
     def name(self) -> str:
@@ -373,16 +374,16 @@ class Result(Model):
         return self.summary().as_text()
 
     def _repr_html_(self) -> str:
-        reminders = [f"<p><strong>{html.escape(line)}</strong></p>" for line in self._recall_warnings()]
+        reminders = [f"<p><strong>{escape_html(line)}</strong></p>" for line in self._recall_warnings()]
         if self.json["analysis"] == "train":  # only its report has its figures
             report = (self.folder / "report.html").read_text(encoding="utf-8")
             return "".join(reminders) + _embed(_WARNING_IN_REPORT.sub("", report))
         lead = self._answer["text"].partition("\n\n")[0].splitlines()
-        parts = [f"<p>{'<br>'.join(map(html.escape, lead))}</p>"]
+        parts = [f"<p>{'<br>'.join(map(escape_html, lead))}</p>"]
         parts += reminders
         parts += [_show_table(table) for table in self._answer["printed"]]
         parts += [_show_figure(figure) for figure in self._answer["figures"] if Path(figure["file"]).exists()]
-        parts.append(f"<details><summary>Methods</summary>{html.escape(self.methods)}</details>")
+        parts.append(f"<details><summary>Methods</summary>{escape_html(self.methods)}</details>")
         return "\n".join(parts)
 
     def _recall_warnings(self) -> list[str]:
@@ -449,18 +450,18 @@ def _fill_dots(change: str, formula: str) -> str:
 
 def _show_table(table: Mapping[str, Any]) -> str:
     rows = [_show_row("th", table["head"]), *(_show_row("td", row) for row in table["rows"])]
-    note = f"<p><small>{html.escape(table['note'])}</small></p>" if table["note"] else ""
-    return f"<p><strong>{html.escape(table['title'])}</strong></p><table>{''.join(rows)}</table>{note}"
+    note = f"<p><small>{escape_html(table['note'])}</small></p>" if table["note"] else ""
+    return f"<p><strong>{escape_html(table['title'])}</strong></p><table>{''.join(rows)}</table>{note}"
 
 
 def _show_row(tag: str, cells: Sequence[str]) -> str:
     style = "text-align:left;white-space:pre-wrap"  # spaces indent a row below its heading
-    return "<tr>" + "".join(f'<{tag} style="{style}">{html.escape(cell)}</{tag}>' for cell in cells) + "</tr>"
+    return "<tr>" + "".join(f'<{tag} style="{style}">{escape_html(cell)}</{tag}>' for cell in cells) + "</tr>"
 
 
 def _show_figure(figure: Mapping[str, Any]) -> str:
     picture = base64.b64encode(Path(figure["file"]).read_bytes()).decode()
-    caption = html.escape(figure["caption"])
+    caption = escape_html(figure["caption"])
     return f'<p><img style="max-width:44em" alt="{caption}" src="data:image/svg+xml;base64,{picture}"><br>{caption}</p>'
 
 

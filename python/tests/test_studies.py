@@ -115,6 +115,21 @@ class SimulationTests(unittest.TestCase):
 
         self.assertTrue(fa.dossier(file, self.folder / "from-file.html").exists())
         self.assertTrue(fa.dossier(plan, self.folder / "from-plan.html", dictionary).exists())
+        file.write_text("mine")
+        self.assertRaisesRegex(fa.JobError, "FA-3001", fa.write_study, plan, file.parent, dictionary)
+        self.assertEqual(file.read_text(), "mine")
+        self.assertIn("A test.", fa.write_study(plan, file.parent, dictionary, force=True).read_text())
+
+    def test_a_label_cannot_command_the_terminal_or_reorder_a_page(self) -> None:
+        self.frame["arm"] = self.frame["arm"].cat.rename_categories({"new": "new\u202e\x1b[2J"})
+        study = fa.simulation(self.frame, hospital="centre", out=self.folder)
+
+        fit = study.glm("sick ~ arm", family="binomial")
+        with self.assertRaises(fa.JobError) as refused:
+            study.glm("sick ~ arm", family="odd\u202e")
+
+        self.assertIn("armnew\u202e\x1b[2J", fit.params)
+        self.assertNotRegex(f"{fit} {fit._repr_html_()} {refused.exception}", "[\u202e\x1b]")
 
     def test_a_planned_validation_tests_the_model_of_the_study_and_never_that_of_the_simulation(self) -> None:
         fit = self.study.glm("sick ~ arm", family="binomial")

@@ -51,8 +51,17 @@ make_error <- function(output, exit_code) {
     faults <- data.frame(code = "FA-4003", what = "The program has ended early.", where = "", fix = "Repeat the call.")
   }
   where <- ifelse(nzchar(faults$where), paste0(" (", faults$where, ")"), "")
-  errorCondition(paste0(faults$code, ": ", faults$what, where, " ", faults$fix, collapse = "\n"),
+  errorCondition(escape_controls(paste0(faults$code, ": ", faults$what, where, " ", faults$fix, collapse = "\n")),
                  class = "fedactors_error", code = faults$code[1], faults = faults, exit_code = exit_code)
+}
+
+# Spells out the characters that would command a terminal or reorder its text, as the program does.
+escape_controls <- function(texts) {
+  controls <- c(0x01:0x08, 0x0b:0x1f, 0x7f:0x9f, 0x61c, 0x200e, 0x200f, 0x2028:0x202e, 0x2066:0x2069)
+  vapply(texts, USE.NAMES = FALSE, FUN.VALUE = "", function(text) {
+    codes <- utf8ToInt(enc2utf8(text))
+    paste(ifelse(codes %in% controls, sprintf("\\u%04X", codes), intToUtf8(codes, multiple = TRUE)), collapse = "")
+  })
 }
 
 write_json <- function(request) {

@@ -4,7 +4,8 @@ make_result <- function(answer, job, study) {
   json <- answer$json
   warnings <- vapply(json$warnings, function(one) paste0(one$code, ": ", one$text), "")
   for (k in seq_along(warnings)) {
-    warning(warningCondition(warnings[k], class = "fedactors_warning", code = json$warnings[[k]]$code))
+    text <- escape_controls(warnings[k])
+    warning(warningCondition(text, class = "fedactors_warning", code = json$warnings[[k]]$code))
   }
   structure(class = "fa_result", list(
     name = json$job, folder = answer$folder, job = job, json = json, tables = lapply(answer$tables, decode_frame),
@@ -15,7 +16,7 @@ make_result <- function(answer, job, study) {
 
 print.fa_result <- function(x, ...) {
   cat(x$text, "\n", sep = "")
-  for (warning in x$warnings) writeLines(c("", strwrap(paste("Warning", warning))))
+  for (warning in escape_controls(x$warnings)) writeLines(c("", strwrap(paste("Warning", warning))))
   invisible(x)
 }
 
@@ -35,9 +36,11 @@ print.summary.fa_result <- function(x, ...) {
   print(x$result)
   if (!is.null(x$coefficients)) {
     cat("\nCoefficients:\n")
-    stats::printCoefmat(x$coefficients, signif.stars = FALSE, ...)
+    coefficients <- x$coefficients
+    rownames(coefficients) <- escape_controls(rownames(coefficients))
+    stats::printCoefmat(coefficients, signif.stars = FALSE, ...)
   }
-  writeLines(c("", strwrap(x$result$methods)))
+  writeLines(c("", strwrap(escape_controls(x$result$methods))))
   invisible(x)
 }
 

@@ -32,7 +32,7 @@ fa_report <- function(study) {
   failures <- lapply(answer$failures, function(one) make_error(write_json(list(error = one)), one$exitCode))
   for (job in names(failures)) {
     text <- paste0("Job ", job, " has no result. ", conditionMessage(failures[[job]]))
-    warning(warningCondition(text, class = "fedactors_warning", code = failures[[job]]$code))
+    warning(warningCondition(escape_controls(text), class = "fedactors_warning", code = failures[[job]]$code))
   }
   structure(list(page = answer$page, results = results, failures = failures), class = "fa_report")
 }

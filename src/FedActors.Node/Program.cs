@@ -3,6 +3,7 @@ using FedActors.Infrastructure.Logs;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runners.Patients;
 using Microsoft.Extensions.Logging;
 
@@ -58,8 +59,8 @@ return parsed.Errors.Count == 0
 static int Tell(ExitCode exitCode, IEnumerable<Fault> faults, LogFormat log = LogFormat.Text)
 {
     foreach (var fault in faults)
-        Console.Error.WriteLine(log == LogFormat.Text
+        Console.Error.WriteLine(UntrustedText.EscapeForTerminal(log == LogFormat.Text
             ? $"{fault}"
-            : new LogRecord(DateTime.UtcNow, LogLevel.Error, "fedactors-node", $"{fault}").ToJson());
+            : new LogRecord(DateTime.UtcNow, LogLevel.Error, "fedactors-node", $"{fault}").ToJson()));
     return (int)exitCode;
 }

@@ -1,15 +1,15 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using CsvHelper;
 using FedActors.Core.Results;
 using FedActors.Learning.Rounds;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Papers;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Reports;
 
 /// <summary>The tables, curves and terms of a result as CSV. A hidden or undefined number is an empty cell.</summary>
-public static partial class CsvTables
+public static class CsvTables
 {
     private static readonly TableSchema<TermRow> Terms = new("terms"), Effects = new("effects");
     private static readonly TableSchema<RatioRow> Ratios = new("terms");
@@ -51,17 +51,21 @@ public static partial class CsvTables
     public static string ToCsv(ResultTable table) =>
         Write([table.Columns, .. table.ConvertCells(label => label, Format)]);
 
-    /// <summary>Formats rows as CSV, escaped against formula injection. Some spreadsheets split at semicolons or tabs
-    /// even within quotes, so each such segment of a cell is escaped.</summary>
+    /// <inheritdoc cref="Write(TextWriter, IEnumerable{IEnumerable{string}})"/>
     public static string Write(IEnumerable<IEnumerable<string>> rows)
     {
         using var text = new StringWriter();
-        using var csv = CsvWriter.Create(text, new CsvWriterOptions { NewLine = "\n" });
-        foreach (var row in rows)
-            csv.WriteRecord(
-                row.Select(cell => CellSegmentPattern().Replace(cell, part => EscapeFormula(part.Value))).ToArray());
-        csv.Flush();
+        Write(text, rows);
         return $"{text}";
+    }
+
+    /// <summary>Formats rows as CSV. Every table that a person may open is written here, because this escapes each
+    /// <see cref="CsvCell"/>.</summary>
+    public static void Write(TextWriter output, IEnumerable<IEnumerable<string>> rows)
+    {
+        using var csv = CsvWriter.Create(output, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
+        foreach (var row in rows)
+            csv.WriteRecord(row.Select(CsvCell.Escape).ToArray());
     }
 
     private static TestRow ToRow(ResultTest test) =>
@@ -84,16 +88,6 @@ public static partial class CsvTables
 
     private static string Format(double value) =>
         double.IsFinite(value) ? value.ToString("R", CultureInfo.InvariantCulture) : "";
-
-    private static string EscapeFormula(string part)
-    {
-        var isLikeFormula = part.Replace('"', ' ').TrimStart() is ['=' or '+' or '-' or '@', _, ..];
-        return isLikeFormula && !double.TryParse(part, CultureInfo.InvariantCulture, out _) ? $"'{part}" : part;
-    }
-
-    // The text between semicolons, tabs and line breaks. "a;=1+1" has the segments "a" and "=1+1".
-    [GeneratedRegex(@"[^;\t\r\n]+")]
-    private static partial Regex CellSegmentPattern();
 
     private sealed record TestRow(string Name, double Statistic, double Df, double ResidualDf, double P);
 

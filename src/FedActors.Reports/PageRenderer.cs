@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Text.Encodings.Web;
+using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using FedActors.Core.Results;
 using FedActors.Learning.Adaptation;
@@ -18,7 +20,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace FedActors.Reports;
 
 /// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
-public static class PageRenderer
+public static partial class PageRenderer
 {
     private static string FigureStyle => field ??= EmbeddedFiles.Read("figure.css");
 
@@ -70,9 +72,26 @@ public static class PageRenderer
         // No component awaits anything, so the task is complete when the call returns.
         var rendering = renderer.Dispatcher.InvokeAsync(async () =>
             (await renderer.RenderComponentAsync<TPage>(parameters)).ToHtmlString());
+        // Razor escapes all text. But invisible characters in a user's text could still hide or reorder words.
+        var html = PossiblyInvisiblePattern().Replace(rendering.GetAwaiter().GetResult(), KeepIfVisible);
         // Signs stay on their number's line.
-        return rendering.GetAwaiter().GetResult().Replace("&lt; ", "&lt;\u00a0");
+        return html.Replace("&lt; ", "&lt;\u00a0");
     }
+
+    private static string KeepIfVisible(Match match)
+    {
+        var codePoint = match.Groups[1].Success ? Convert.ToInt32(match.Groups[1].Value, 16) : match.Value[0];
+        return CharUnicodeInfo.GetUnicodeCategory(codePoint) switch
+        {
+            UnicodeCategory.Format => "",
+            UnicodeCategory.Control when codePoint is not ('\t' or '\n' or '\r') => " ",
+            _ => match.Value,
+        };
+    }
+
+    // Matches a Unicode format character, or a numeric character reference that Razor has written, such as "&#x202E;".
+    [GeneratedRegex(@"\p{Cf}|&#x([0-9A-F]+);")]
+    private static partial Regex PossiblyInvisiblePattern();
 
     // The default encoder would write letters such as ε as numbers.
     private sealed class Services : IServiceProvider

@@ -99,6 +99,16 @@ test_that("a plan becomes files that the command line reads, and a dossier", {
   expect_true(file.exists(fa_dossier(plan, file.path(folder, "from-plan.html"), dictionary)))
   plan$purpose <- "Another."
   expect_error(fa_write_study(plan, folder, dictionary), "already exists")
+  expect_match(readLines(fa_write_study(plan, folder, dictionary, force = TRUE)), "Another.", all = FALSE)
+})
+
+test_that("a level cannot command the terminal", {
+  data$smoker <- ifelse(data$smoker == "yes", "yes\033[2J", "no")
+
+  fit <- fa_glm(died ~ smoker, binomial, fa_simulation(data, hospital = "centre", out = tempfile()))
+
+  expect_named(coef(fit), c("(Intercept)", "smokeryes\033[2J"))
+  expect_false(any(grepl("\033", capture.output(print(summary(fit))), fixed = TRUE)))
 })
 
 test_that("a planned validation tests the model of the study, and never that of the simulation", {

@@ -95,9 +95,8 @@ internal sealed class ProgressBar(Terminal terminal) : IDisposable
             var bar = new string('█', (int)(fraction * BarWidth)).PadRight(BarWidth, '░');
             headline = $"{headline,-StepWidth} {bar}  {JobProgressText.FormatTimeLeft(progress)}";
         }
-        // One write avoids flicker.
         var erase = _isDrawn ? EraseTwoLines : "";
-        terminal.ProgressText.Write($"{erase}{Fit(headline)}\n{Fit(JobProgressText.FormatFacts(progress))}");
+        terminal.Redraw(erase, $"{Fit(headline)}\n{Fit(JobProgressText.FormatFacts(progress))}");
         _isDrawn = true;
     }
 
@@ -107,7 +106,7 @@ internal sealed class ProgressBar(Terminal terminal) : IDisposable
     private void Erase()
     {
         if (_isDrawn)
-            terminal.ProgressText.Write(EraseTwoLines);
+            terminal.Redraw(EraseTwoLines);
         _isDrawn = false;
     }
 }

@@ -15,7 +15,7 @@ internal static class SweepText
         var metrics = result.ListMetrics();
         var table = new Table().Border(TableBorder.Simple).AddColumns("Setting", "Model", "Runs");
         foreach (var metric in metrics)
-            table.AddColumn(new TableColumn(MetricInfo.Of(metric).Name).RightAligned());
+            table.AddColumn(new TableColumn(Markup.Escape(MetricInfo.Of(metric).Name)).RightAligned());
         foreach (var row in result.Rows)
         {
             if (row.Failed is { } fault)

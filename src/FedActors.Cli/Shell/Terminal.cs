@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using FedActors.Protocol.Text;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
 
@@ -26,9 +27,14 @@ public record Terminal(
     /// <summary>Standard input is a terminal, so a person can answer a question.</summary>
     public bool HasKeyboard { get; init; }
 
-    public TextWriter OutputText => Output.Profile.Out.Writer;
+    public TextWriter OutputText => new EscapingWriter(Output.Profile.Out.Writer);
 
-    public TextWriter ProgressText => Progress.Profile.Out.Writer;
+    public TextWriter ProgressText => new EscapingWriter(Progress.Profile.Out.Writer);
+
+    /// <summary>Sends the program's own escape sequence to standard error, followed by text. One write avoids flicker.
+    /// </summary>
+    public void Redraw(string sequence, string text = "") =>
+        Progress.Profile.Out.Writer.Write(sequence + UntrustedText.EscapeForTerminal(text));
 
     /// <summary>Writes a command's result: the document for <c>--json</c>, else the text for people.</summary>
     public void WriteResult(bool isJson, object document, Action print)
@@ -96,6 +102,7 @@ public record Terminal(
         });
         if (plain)
             console.Profile.Width = WidthOfPipes;
+        console.Pipeline.Attach(new EscapingRenderHook());
         return console;
     }
 }

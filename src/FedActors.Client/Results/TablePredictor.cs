@@ -10,6 +10,7 @@ using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
+using FedActors.Reports;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Tables.Designs;
@@ -135,7 +136,7 @@ public sealed class TablePredictor
         var added = ListAddedColumns(HasMasks ? [] : null);
         var header = ListKeptColumns(ReadAsWritten(), added).Select(column => column.Name).Concat(added.Keys);
         using var csv = CsvReader.FromFile(path, new CsvReaderOptions { HasHeader = false, Separator = ',' });
-        return csv.Read() && header.SequenceEqual(csv.Current.ToArray());
+        return csv.Read() && header.SequenceEqual(csv.Current.ToArray().Select(CsvCell.Unescape));
     });
 
     /// <summary>As <see cref="WriteCsv(TextWriter)"/>. Predicted masks are written beside the file, and a further
@@ -198,15 +199,16 @@ public sealed class TablePredictor
 
     private void WriteCsv(TextWriter writer, Table table, string?[]? maskFiles)
     {
-        using var csv = CsvWriter.Create(writer, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
         var addedColumns = ListAddedColumns(maskFiles);
         var columns = ListKeptColumns(table, addedColumns);
-        csv.WriteRecord(columns.Select(column => column.Name).Concat(addedColumns.Keys).ToArray());
-        for (var row = 0; row < table.Rows; row++)
+        var header = columns.Select(column => column.Name).Concat(addedColumns.Keys);
+        CsvTables.Write(writer, Enumerable.Range(0, table.Rows).Select(ListCells).Prepend(header));
+
+        IEnumerable<string> ListCells(int row)
         {
             var predictions =
                 addedColumns.Values.Select(values => Convert.ToString(values[row], CultureInfo.InvariantCulture)!);
-            csv.WriteRecord(columns.Select(column => column.Text(row) ?? "").Concat(predictions).ToArray());
+            return columns.Select(column => column.Text(row) ?? "").Concat(predictions);
         }
     }
 

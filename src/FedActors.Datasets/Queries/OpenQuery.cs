@@ -9,6 +9,9 @@ namespace FedActors.Datasets.Queries;
 /// <param name="GuessesTypes">Whether the database takes the type of a column from the column's values.</param>
 internal sealed record OpenQuery(DbConnection Connection, string Text, bool GuessesTypes)
 {
+    /// <summary>Whether the query reads a CSV file, whose cells may be escaped for spreadsheets.</summary>
+    public bool ReadsCsv { get; init; }
+
     /// <inheritdoc cref="Table.Notes"/>
     public ImmutableArray<string> Notes { get; init; } = [];
 }

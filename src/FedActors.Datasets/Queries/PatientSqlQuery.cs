@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
 using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
 
@@ -70,6 +71,8 @@ public static partial class PatientSqlQuery
             command.CommandText =
                 rewriteQuery(connection, QueryServer.ValidateAndRewrite(command, query.Text, source, isIdentifier));
             var table = QueryReader.Read(command, isIdentifier, source, timeoutToken);
+            if (query.ReadsCsv)
+                table = table with { Columns = [.. table.Columns.Select(column => Unescape(column, isIdentifier))] };
             if (source.KeepsPatientsApart)
                 QueryRules.Check(table, source, query.GuessesTypes);
             else if (query.GuessesTypes)
@@ -80,6 +83,15 @@ public static partial class PatientSqlQuery
                     source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
                 : table with { Notes = query.Notes };
         }
+    }
+
+    // Undoes the escape of our own CSV files. An ID keeps its spelling, which the opt-out list must match.
+    private static Column Unescape(Column column, Func<string, bool> isIdentifier)
+    {
+        var isEscaped = column.DistinctValues.Any(word => CsvCell.Unescape(word) != word);
+        if (isEscaped && !isIdentifier(column.Name))
+            column = column.MapValues(CsvCell.Unescape);
+        return column.Rename(CsvCell.Unescape(column.Name));
     }
 
     // A conservative test of whether the query itself, rather than type inference, may have made this column text.

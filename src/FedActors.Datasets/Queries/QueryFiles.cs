@@ -70,7 +70,11 @@ internal static class QueryFiles
             sql = $"FROM query({Sql.Text(withPaths)})";
 
         var guessesTypes = query.References.Any(reference => reference.GuessesTypes);
-        return new OpenQuery(connection, sql, guessesTypes) { Notes = [.. query.Notes.Distinct()] };
+        return new OpenQuery(connection, sql, guessesTypes)
+        {
+            ReadsCsv = query.References.Any(reference => reference.Reader == FileReaders.Csv),
+            Notes = [.. query.Notes.Distinct()],
+        };
     }
 
     // DuckDB infers the types of columns from their values, and can misread dates and codes. This checks the columns

@@ -1,3 +1,4 @@
+using FedActors.Protocol.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -23,7 +24,8 @@ public sealed class LogFormatter(LogFormat format) : ConsoleFormatter(nameof(Fed
         in LogEntry<TState> logEntry, IExternalScopeProvider? scopeProvider, TextWriter textWriter)
     {
         var line = logEntry.State as LogRecord ?? Read(logEntry);
-        textWriter.WriteLine(format == LogFormat.Json ? line.ToJson() : line.ToText());
+        var text = format == LogFormat.Json ? line.ToJson() : line.ToText();
+        textWriter.WriteLine(UntrustedText.EscapeForTerminal(text));
     }
 
     private static LogRecord Read<TState>(in LogEntry<TState> entry)

@@ -1,9 +1,10 @@
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace FedActors.Protocol.Text;
 
 /// <summary>Sanitizes text from another machine before it reaches a log, journal or console.</summary>
-public static class UntrustedText
+public static partial class UntrustedText
 {
     /// <summary>The most characters that are kept.</summary>
     public const int MaxLength = 2000;
@@ -18,6 +19,14 @@ public static class UntrustedText
     /// <summary>As <see cref="RemoveControls"/>, but the text keeps its lines.</summary>
     public static string RemoveControlsInLines(string text) =>
         string.Join('\n', text.Split('\n').Select(RemoveControls));
+
+    /// <summary>Spells out each character that would command a terminal or reorder its text, as in <c>\u001B</c>.
+    /// Lines and tabs stay. JSON has the same notation, so a document keeps its values.</summary>
+    public static string EscapeForTerminal(string text) =>
+        TerminalControlPattern().Replace(text, control => $"\\u{(int)control.Value[0]:X4}");
+
+    [GeneratedRegex(@"[\p{Cc}\u061C\u200E\u200F\u2028-\u202E\u2066-\u2069-[\t\n\r]]|\r(?!\n)")]
+    private static partial Regex TerminalControlPattern();
 
     private static Rune Defuse(Rune rune) => Rune.IsControl(rune) || ChangesLayout(rune) ? new Rune(' ') : rune;
 

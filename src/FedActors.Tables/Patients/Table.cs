@@ -128,7 +128,7 @@ public sealed partial class Column
 
     public static int RowsInBlock => 1 << BlockBits;
 
-    public string Name { get; }
+    public string Name { get; private set; }
 
     /// <summary>Whether the database read numbers with a point, even if they are whole.</summary>
     public bool HadDecimalPoints { get; init; }
@@ -310,6 +310,14 @@ public sealed partial class Column
 
     /// <summary>Why the file of a row has become a missing value.</summary>
     public FileDefect GetDefect(int row) => _defects?[row] ?? FileDefect.None;
+
+    /// <summary>The same column with another name.</summary>
+    public Column Rename(string name)
+    {
+        var renamed = (Column)MemberwiseClone();
+        renamed.Name = name;
+        return renamed;
+    }
 
     /// <summary>The same column with other words.</summary>
     /// <param name="map">Two words can become one. Null stands for a missing value.</param>

@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.RegularExpressions;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Reports;
@@ -16,7 +14,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FedActors.Web.Server;
 
 /// <summary>One request to a console. A handler takes it as a parameter, and returns one of its answers.</summary>
-public sealed partial class ConsoleRequest(HttpContext context)
+public sealed class ConsoleRequest(HttpContext context)
 {
     private const int MaxReasonLength = 1000;
 
@@ -94,18 +92,6 @@ public sealed partial class ConsoleRequest(HttpContext context)
         return Show<Problem>(title, refused.Faults, status).ExecuteAsync(context);
     }
 
-    // Razor escapes all text. But invisible characters in a peer's text could still hide or reorder words.
     private static IResult SendHtml(string html, int status) =>
-        Results.Text(PossiblyInvisibleCharacterRegex().Replace(html, KeepIfVisible), "text/html; charset=utf-8",
-            statusCode: status);
-
-    private static string KeepIfVisible(Match match)
-    {
-        var codePoint = match.Groups[1].Success ? Convert.ToInt32(match.Groups[1].Value, 16) : match.Value[0];
-        return CharUnicodeInfo.GetUnicodeCategory(codePoint) == UnicodeCategory.Format ? "" : match.Value;
-    }
-
-    // Matches a Unicode format character, or a numeric character reference that Razor has written, such as "&#x202E;".
-    [GeneratedRegex(@"\p{Cf}|&#x([0-9A-F]+);")]
-    private static partial Regex PossiblyInvisibleCharacterRegex();
+        Results.Text(html, "text/html; charset=utf-8", statusCode: status);
 }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using CsvHelper;
 using FedActors.Cli.Commands.Options;
 using FedActors.Cli.Commands.Researchers;
 using FedActors.Cli.Faults;
@@ -10,6 +9,7 @@ using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
+using FedActors.Reports;
 using FedActors.Tables.Faults;
 using static FedActors.Cli.Shell.CommandOptions;
 
@@ -228,14 +228,14 @@ internal static class PrivacyCommands
 
         public void Write(TextWriter output, JsonObject[] epsilonResults)
         {
-            using var csv = CsvWriter.Create(output, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
             string[] added = [.. ResultColumns.Except(Header)];
-            csv.WriteHeader((string[])[.. Header, .. added]);
+            List<string[]> rows = [[.. Header, .. added]];
             foreach (var (line, epsilonResult) in Lines.Zip(epsilonResults))
             {
                 var results = added.Select(column => Format(epsilonResult[column]!, FormatRoundTrip));
-                csv.WriteRecord((string[])[.. line.Fields, .. results]);
+                rows.Add([.. line.Fields, .. results]);
             }
+            CsvTables.Write(output, rows);
         }
 
         private static string FormatRoundTrip(double number) => number.ToString("R", CultureInfo.InvariantCulture);

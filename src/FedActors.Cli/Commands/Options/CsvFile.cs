@@ -1,4 +1,5 @@
 using CsvHelper;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Cli.Commands.Options;
 
@@ -28,7 +29,8 @@ internal static class CsvFile
         });
         while (reader.Read())
         {
-            yield return new RawRow((int)reader.LineNumber, reader.Current.ToArray(), problem);
+            var fields = Array.ConvertAll(reader.Current.ToArray(), CsvCell.Unescape);
+            yield return new RawRow((int)reader.LineNumber, fields, problem);
             problem = null;
         }
     }

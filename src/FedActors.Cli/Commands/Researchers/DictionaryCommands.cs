@@ -60,9 +60,11 @@ internal static class DictionaryCommands
             var path = parsed.GetValue(output)!;
             var count = parsed.GetValue(size.Patients);
             var hospitals = size.NameHospitals(parsed);
-            // A table of real patients has the same columns.
-            var table = CsvTables.Write(MockPatients.GenerateRows(dictionary, count, hospitals));
-            OutputFile.WriteDraft(path, parsed.GetValue(force), table);
+            var rows = MockPatients.GenerateRows(dictionary, count, hospitals);
+            // A table of real patients has the same columns, so only the whole content shows whose file it is.
+            OutputFile.RequireOwn(path, parsed.GetValue(force), () => File.ReadAllText(path) == CsvTables.Write(rows));
+            using (var table = OutputFile.Create(path))
+                CsvTables.Write(table, rows);
             terminal.WriteResult(parsed.GetValue(json), new { File = path, Patients = count },
                 Invariant($"Wrote {count:#,0} synthetic patients to {path}."));
         });

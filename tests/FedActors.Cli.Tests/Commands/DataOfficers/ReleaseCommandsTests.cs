@@ -68,7 +68,8 @@ public sealed class ReleaseCommandsTests : IDisposable
             "vector", "ada", "heparin", "fit", "1", "1", "ab12", "age, sex", "train", "patient-local", "8",
             "milan, paris", "1.25", "", "",
         ]));
-        Assert.That(rows[^1], Does.Contain("'@officer").And.Contain("'=HYPERLINK(\"x\");'+A1"));
+        Assert.That(rows[^1], Does.Contain("@officer").And.Contain("=HYPERLINK(\"x\");+A1"));
+        Assert.That(File.ReadAllText(csv), Does.Contain(",'@officer,").And.Contain("'=HYPERLINK(\"\"x\"\");'+A1"));
     }
 
     [Test]
