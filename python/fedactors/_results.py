@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Literal
 
 from . import _frames
 from ._command import JobError, PathLike, call, locate
+from ._display import escape_controls, escape_html
 from ._extras import optional_imports
 from ._networks import restore_masks
 
@@ -175,7 +176,7 @@ class Result(Model):
         ``own_patients`` evaluates each hospital's models on its own test patients."""
         self.warnings = [f"{warning['code']}: {warning['text']}" for warning in self.json["warnings"]]
         for warning in self.warnings:
-            warnings.warn(warning, JobWarning, stacklevel=_find_caller())
+            warnings.warn(escape_controls(warning), JobWarning, stacklevel=_find_caller())
 
     @property
     def name(self) -> str:
@@ -336,6 +337,7 @@ class Result(Model):
         patient: str | None = None,
         files: PathLike | None = None,
         out: PathLike | None = None,
+        force: bool = False,
     ) -> AdaptedModel:
         """Fits the model to one hospital's patients on this machine, as ``fedactors adapt`` does. Nothing is sent.
 
@@ -344,10 +346,11 @@ class Result(Model):
         :param patient: The patient ID column. Default: ``patient`` if present, otherwise each row is one patient.
         :param files: As in ``predict``.
         :param out: The folder for the adapted model. Default: a new one beside this result.
+        :param force: Whether to replace a result or another model in that folder.
         :raises JobError: the model cannot be adapted, or there are too few patients.
         """
         frame = _frames.assign_roles(frame, None, patient)
-        request = {**self._create_request(frame, files), "participant": participant}
+        request = {**self._create_request(frame, files), "participant": participant, "force": force}
         if out is not None:
             request["out"] = locate(out)
         return AdaptedModel(call("notebook", "adapt", request=request), self._shared)
@@ -371,16 +374,16 @@ class Result(Model):
         return self.summary().as_text()
 
     def _repr_html_(self) -> str:
-        reminders = [f"<p><strong>{html.escape(line)}</strong></p>" for line in self._recall_warnings()]
+        reminders = [f"<p><strong>{escape_html(line)}</strong></p>" for line in self._recall_warnings()]
         if self.json["analysis"] == "train":  # only its report has its figures
             report = (self.folder / "report.html").read_text(encoding="utf-8")
             return "".join(reminders) + _embed(_WARNING_IN_REPORT.sub("", report))
         lead = self._answer["text"].partition("\n\n")[0].splitlines()
-        parts = [f"<p>{'<br>'.join(map(html.escape, lead))}</p>"]
+        parts = [f"<p>{'<br>'.join(map(escape_html, lead))}</p>"]
         parts += reminders
         parts += [_show_table(table) for table in self._answer["printed"]]
         parts += [_show_figure(figure) for figure in self._answer["figures"] if Path(figure["file"]).exists()]
-        parts.append(f"<details><summary>Methods</summary>{html.escape(self.methods)}</details>")
+        parts.append(f"<details><summary>Methods</summary>{escape_html(self.methods)}</details>")
         return "\n".join(parts)
 
     def _recall_warnings(self) -> list[str]:
@@ -447,18 +450,18 @@ def _fill_dots(change: str, formula: str) -> str:
 
 def _show_table(table: Mapping[str, Any]) -> str:
     rows = [_show_row("th", table["head"]), *(_show_row("td", row) for row in table["rows"])]
-    note = f"<p><small>{html.escape(table['note'])}</small></p>" if table["note"] else ""
-    return f"<p><strong>{html.escape(table['title'])}</strong></p><table>{''.join(rows)}</table>{note}"
+    note = f"<p><small>{escape_html(table['note'])}</small></p>" if table["note"] else ""
+    return f"<p><strong>{escape_html(table['title'])}</strong></p><table>{''.join(rows)}</table>{note}"
 
 
 def _show_row(tag: str, cells: Sequence[str]) -> str:
     style = "text-align:left;white-space:pre-wrap"  # spaces indent a row below its heading
-    return "<tr>" + "".join(f'<{tag} style="{style}">{html.escape(cell)}</{tag}>' for cell in cells) + "</tr>"
+    return "<tr>" + "".join(f'<{tag} style="{style}">{escape_html(cell)}</{tag}>' for cell in cells) + "</tr>"
 
 
 def _show_figure(figure: Mapping[str, Any]) -> str:
     picture = base64.b64encode(Path(figure["file"]).read_bytes()).decode()
-    caption = html.escape(figure["caption"])
+    caption = escape_html(figure["caption"])
     return f'<p><img style="max-width:44em" alt="{caption}" src="data:image/svg+xml;base64,{picture}"><br>{caption}</p>'
 
 

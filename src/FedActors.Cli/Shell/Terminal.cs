@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using FedActors.Protocol.Text;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
 
@@ -23,9 +24,17 @@ public record Terminal(
     /// <summary>Wraps the HTTP handler of each connection to the hub. A test puts a lying hub there.</summary>
     public Func<HttpMessageHandler, HttpMessageHandler>? Intercept { get; init; }
 
-    public TextWriter OutputText => Output.Profile.Out.Writer;
+    /// <summary>Standard input is a terminal, so a person can answer a question.</summary>
+    public bool HasKeyboard { get; init; }
 
-    public TextWriter ProgressText => Progress.Profile.Out.Writer;
+    public TextWriter OutputText => new EscapingWriter(Output.Profile.Out.Writer);
+
+    public TextWriter ProgressText => new EscapingWriter(Progress.Profile.Out.Writer);
+
+    /// <summary>Sends the program's own escape sequence to standard error, followed by text. One write avoids flicker.
+    /// </summary>
+    public void Redraw(string sequence, string text = "") =>
+        Progress.Profile.Out.Writer.Write(sequence + UntrustedText.EscapeForTerminal(text));
 
     /// <summary>Writes a command's result: the document for <c>--json</c>, else the text for people.</summary>
     public void WriteResult(bool isJson, object document, Action print)
@@ -62,7 +71,10 @@ public record Terminal(
             progress,
             !Console.IsErrorRedirected && progress.Profile.Capabilities.Ansi,
             Environment.GetEnvironmentVariable,
-            TimeProvider.System);
+            TimeProvider.System)
+        {
+            HasKeyboard = !Console.IsInputRedirected,
+        };
     }
 
     // .NET's console ignores a closed pipe, so 'rounds watch | head -1' would never end. A separate stream reports the
@@ -90,6 +102,7 @@ public record Terminal(
         });
         if (plain)
             console.Profile.Width = WidthOfPipes;
+        console.Pipeline.Attach(new EscapingRenderHook());
         return console;
     }
 }

@@ -48,8 +48,8 @@ internal sealed class Comparison : IDisposable
         _observer = observer;
         _identity = new RunIdentity(training);
         _threshold = training.Model.ChooseThreshold(training.Data);
-        Folder = OutputFolder.Open(options.FolderOf(job.Run.Context.ShortName), options.Fresh);
-        _results = new ResultFolder(Folder.Path);
+        Folder = OutputFolder.Open(options.FolderOf(job.Run.Context.ShortName), options.Fresh, options.Force);
+        _results = new ResultFolder(Folder.Path) { Force = options.Force };
         _roundLog = new RoundLog(training, job.Notes, Folder, observer);
     }
 
@@ -74,6 +74,9 @@ internal sealed class Comparison : IDisposable
                 "The finished run here has fewer rounds or a different evaluation, so its rounds are repeated.");
             Folder.Empty();
         }
+
+        if (Model.Metadata.Script is not null)
+            Folder.ProtectTrainerFolder();
 
         // Built-in models train their baselines concurrently. A script's baselines would compete with it for resources
         // such as a GPU.
@@ -106,6 +109,10 @@ internal sealed class Comparison : IDisposable
     public ComparedRun? FindStored(FinishedJob finished)
     {
         if (!WasFinished(finished) || _results.Read() is not { } saved)
+            return null;
+        var lacksNotes = _job.Opened.Notes.Except(finished.Result.Warnings.Select(warning => warning.Text)).Any()
+            && !_results.Contains(ReportView.PatientDataFile);
+        if (lacksNotes || _results.HasImagesInReport())
             return null;
         var stored = saved.Summary;
         if (stored.WeightsSha256 != $"{finished.Weights.Hash}" || IsComparisonRequested && !stored.IsCompared)

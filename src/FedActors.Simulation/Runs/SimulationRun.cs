@@ -66,7 +66,10 @@ public sealed class SimulationRun
             : null;
         using var comparison = job.Training is { } training ? new Comparison(job, training, options, observer) : null;
         var run = new SimulationRun(job, options, comparison, leaveOneOut) { Observer = observer };
-        return await run.RunAsync(cancellationToken);
+        var outcome = await run.RunAsync(cancellationToken);
+        if (comparison is not null)
+            await comparison.Folder.DeletePatientsAsync();
+        return outcome;
     }
 
     // A fold keeps no journal and no ledger. Masks would take time, and change no sum.
@@ -80,28 +83,32 @@ public sealed class SimulationRun
 
     private async Task<RunOutcome> RunAsync(CancellationToken cancellationToken)
     {
+        var folder = _options.FolderOf(_job.Run.Context.ShortName);
+        var claim = _comparison is null ? OutputFolder.ClaimForStatistics(folder, _options.Force) : null;
         _comparison?.Begin(cancellationToken);
         using var privacy = OpenLedgers();
         PageRenderer.WarmUp(_job.Training?.Model.Metadata);
         var finished = await RunFederationAsync(privacy, usesMasks: null, cancellationToken);
 
         var result = finished.Result;
-        var outcome = new RunOutcome(result, _job.Source.Story, _options.FolderOf(_job.Run.Context.ShortName));
+        var outcome = new RunOutcome(result, _job.Source.Story, folder);
         _comparison?.AdoptImputedValues(result);
         if (_comparison?.FindStored(finished) is { } stored)
             return outcome with { Result = _comparison.WarnOfGap(result, stored.Summary), Comparison = stored };
 
-        var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text));
+        var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text)).ToList();
+        // The report of a statistic only counts its notes.
+        List<string> dataNotes = _comparison is null ? [] : [.. notes.Intersect(_job.Opened.Notes)];
         var view = new ReportView(result, outcome.DataDescription)
         {
             IsSimulation = true,
             Access = $"{_job.Opened.Access}",
-            Notes = [.. notes, .. _findings.List()],
+            Notes = [.. notes.Except(dataNotes), .. _findings.List()],
+            DataNotes = [.. dataNotes],
         };
-        var results = new ResultFolder(outcome.OutDirectory);
+        var results = claim?.Take() ?? new ResultFolder(folder);
         if (_comparison is null)
         {
-            results.ThrowIfHoldsSimulation();
             results.WriteResult(result);
             outcome = outcome with { Notes = view.Notes, DefaultAccess = _job.Opened.DescribeDefaultAccess() };
         }
