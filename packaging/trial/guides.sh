@@ -179,7 +179,8 @@ node.hospital.datasets.stroke {
 node.hospital.management.port = 7075
 END
   # approval.md, step 2
-  sed --in-place --regexp-extended 's/(nominal-patients *= *)[0-9]+/\1300/' "$folder/policy.conf"
+  sed --in-place --regexp-extended -e 's/(nominal-patients *= *)[0-9]+/\1300/' \
+    -e 's/(maximum-access *= *)private/\1planned/' "$folder/policy.conf"
   at_node "$machine" data check --config /var/lib/fedactors/node.conf
   start_node "$machine"
 }

@@ -12,7 +12,7 @@ var job = new TrainingJob(nameof(Biopsy.Malignant))
     Inputs = [nameof(Biopsy.Measurements)],
     Model = ModelType.NeuralNetwork(8),
     Rounds = 20,
-    Epsilon = 3,
+    Epsilon = 2,
     MinimumHospitals = 4,
 };
 

@@ -42,7 +42,7 @@ def main(folder):
         "malignant",
         model=create_classifier(),
         inputs=[IMAGE],
-        epsilon=3,
+        epsilon=2,
         participation={"minimum": 5},  # every round waits for all five hospitals, so each adds less noise
     )
 

@@ -15,7 +15,7 @@ namespace FedActors;
 /// <summary>Runs a hub and its hospitals in this process, on your own rows. Each hospital is an actor that runs the
 /// code of a real node. A federation is immutable, so each <c>With</c> method returns a new one.</summary>
 /// <example><code>
-/// var job = new TrainingJob("died") { Epsilon = 3 };
+/// var job = new TrainingJob("died") { Epsilon = 2 };
 /// var result = await SimulatedFederation.FromRows(patients).RunAsync(job);
 /// Console.WriteLine(result.Metrics.Auroc);
 /// var risks = result.Predict(newPatients);

@@ -11,7 +11,7 @@ namespace FedActors;
 /// {
 ///     Inputs = [nameof(Patient.Age), nameof(Patient.LabValues)],
 ///     Model = ModelType.NeuralNetwork(16),
-///     Epsilon = 3,
+///     Epsilon = 2,
 /// };
 /// </code></example>
 /// <param name="Target">The column to predict. For a Cox model, this is the event indicator.</param>

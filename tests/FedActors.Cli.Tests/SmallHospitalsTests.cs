@@ -29,7 +29,7 @@ public sealed class SmallHospitalsTests
         var summary = JsonNode.Parse(File.ReadAllText(Path.Combine(_folder, "summary.json")))!;
         Assert.That((int)summary["test"]!["n"]!, Is.EqualTo(13_332));
         Assert.That((bool)summary["secureAggregation"]!["enabled"]!, Is.True);
-        Assert.That((double)summary["privacy"]!["epsilon"]!, Is.InRange(2.9, 3.0));
+        Assert.That((double)summary["privacy"]!["epsilon"]!, Is.InRange(1.9, 2.0));
         Assert.That((double)summary["federated"]!["auroc"]!, Is.GreaterThan(MinAuroc));
         Assert.That((double)summary["pooled"]!["auroc"]!, Is.EqualTo(0.812).Within(0.001));
         Assert.That((double)summary["alone"]!["mean"]!["auroc"]!, Is.EqualTo(0.717).Within(0.01));

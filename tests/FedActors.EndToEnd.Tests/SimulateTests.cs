@@ -52,7 +52,7 @@ public sealed class SimulateTests
 
         Assert.That(exit, Is.Zero, error);
         Assert.That(error, Does.Not.Contain("warning").And.Not.Contain("note"));
-        Assert.That(output, Does.Contain("Privacy: epsilon 3 and delta 1e-6 per patient, with secure aggregation."));
+        Assert.That(output, Does.Contain("Privacy: epsilon 2 and delta 1e-6 per patient, with secure aggregation."));
         Assert.That(output, Does.Match("Judged by log loss, the federated model outperforms .*20 single-hospital"));
         Assert.That(Summary().GetProperty("secureAggregation").GetProperty("toleratedDropouts").GetInt32(),
             Is.EqualTo(2));

@@ -39,7 +39,7 @@ public sealed class MembersChangeTests
         var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
         Assert.That(Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome")).ExitCode, Is.Zero);
         var policy = PolicyFile.Read(office.PathOf("rome", "policy.conf"));
-        Assert.That(policy.Updates!.MaximumAccess, Is.EqualTo(AccessLevel.Planned));
+        Assert.That((policy.Updates!.MaximumAccess, policy.Updates.MinimumCount), Is.EqualTo((AccessLevel.Private, 5)));
         using var stop = new CancellationTokenSource();
         var plan = NodeFile.Read(federation.WriteHospital("rome"));
         var rome = NodeHost.RunAsync(plan, TimeProvider.System, LoadedDatasets.Load, stop.Token);
@@ -69,6 +69,8 @@ public sealed class MembersChangeTests
         var joined =
             Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome"), "--maximum-access", "trusted");
         Assert.That(joined.Output, Does.Contain("The hub does NOT have the request"));
+        var limits = PolicyFile.Read(office.PathOf("rome", "policy.conf")).Updates!;
+        Assert.That((limits.MaximumAccess, limits.MinimumCount), Is.EqualTo((AccessLevel.Trusted, 1)));
         var carried = JoinRequest.ReadAll(new IdentityFolder(office.IdentityOf("rome")).RequestFile);
         office.Federation.Admit(carried);
         office.Local.Publish("rome");

@@ -45,7 +45,7 @@ public static class StudyDossier
 
         var colluders = planned.Where(job => job.Context.Privacy.IsDistributed)
             .Select(job => job.Context.Privacy.AssumedColluders).Append(DefaultColluders).Min();
-        var access = new AccessLevelText(plan, planned, StudyAccess.DefaultMinCount, colluders);
+        var access = new AccessLevelText(plan, planned, StudyAccess.LowestMinCount, colluders);
         var description = new StudyDescription(plan, planned, columns, AnalysisCatalog.BuiltIn, access);
         OutputFile.WriteDraft(output, force, PageRenderer.Render<DossierPage>(description));
     }

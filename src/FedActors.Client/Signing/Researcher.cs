@@ -157,7 +157,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         if (plan.Version == 1 && hub.StudyStore!.FindFirstVersion(plan.Name) is { } proposed)
             plan = plan with { Jobs = KnownJobs.Recognise(plan.Jobs, proposed.Plan) };
         var planned = StudyFile.Check(plan, Analyses);
-        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).DescribeForResearcher());
+        progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.LowestMinCount).DescribeForResearcher());
         return SignProposal(plan);
     }
 

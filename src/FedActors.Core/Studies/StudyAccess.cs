@@ -15,11 +15,9 @@ namespace FedActors.Core.Studies;
 /// <param name="Needs">In the order of <see cref="AccessFeature"/>.</param>
 public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
 {
-    /// <summary>The <c>maximum-access</c> of the policy that <c>fedactors join</c> writes.</summary>
-    public const AccessLevel DefaultMaximum = AccessLevel.Planned;
-
-    /// <summary>The <c>minimum-count</c> of that policy. So an officer can approve exact counts.</summary>
-    public const int DefaultMinCount = 1;
+    /// <summary>The <c>minimum-count</c> of a policy that leaves exact counts to the data officer. A researcher, who
+    /// knows no hospital's policy, derives the level with it.</summary>
+    public const int LowestMinCount = 1;
 
     public AccessLevel Level => Needs.Select(need => need.Level).DefaultIfEmpty(AccessLevel.Private).Max();
 
@@ -51,22 +49,32 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
         if (excessNeeds.Count == 0)
             return null;
         var reasons = excessNeeds.GroupBy(need => need.Level).Select(group => Explain(group.Key, group));
-        var remedies = excessNeeds.Select(need => need.Remedy).Append("Alternatively, ask the data officer to raise "
-            + "the policy.");
         return new Fault(StudyFaults.AccessAbovePolicy,
             $"The policy has maximum-access = {EnumText.Of(maximum)}. {string.Join(' ', reasons)}", "",
-            string.Join(' ', remedies));
+            $"{string.Join(' ', excessNeeds.Select(need => need.Remedy))} Alternatively, ask the data officer to "
+                + $"{DescribePolicyChange(maximum)}.");
+    }
+
+    /// <summary>The smallest change with which a policy allows the study, as a part of a sentence.</summary>
+    /// <param name="maximum">The policy's <c>maximum-access</c>, which is too low.</param>
+    public string DescribePolicyChange(AccessLevel maximum)
+    {
+        var level = Needs.Where(need => need.Feature != AccessFeature.LowMinimumCount).Select(need => need.Level)
+            .Append(AccessLevel.Planned).Max();
+        List<string> changes = [];
+        if (level > maximum)
+            changes.Add($"set maximum-access = {EnumText.Of(level)}");
+        if (level < Level)
+            changes.Add("lower minimum-count to the study's");
+        return $"{string.Join(" and ", changes)} in the hospital's policy";
     }
 
     /// <summary>Tells a researcher the level before any hospital does, and whether a new policy allows it.</summary>
-    public string DescribeForResearcher()
-    {
-        if (Level <= DefaultMaximum)
-            return $"{this}";
-        var remedies = Needs.Where(need => need.Level > DefaultMaximum).Select(need => need.Remedy);
-        return $"{this} A hospital with a new policy refuses that level ({StudyFaults.AccessAbovePolicy.Code()}). "
-            + string.Join(' ', remedies);
-    }
+    public string DescribeForResearcher() => Level == AccessLevel.Private
+        ? $"{this}"
+        : $"{this} A hospital with a new policy refuses that level ({StudyFaults.AccessAbovePolicy.Code()}). "
+            + $"{string.Join(' ', Needs.Select(need => need.Remedy))} Alternatively, ask each data officer to "
+            + $"{DescribePolicyChange(AccessLevel.Private)}.";
 
     /// <summary>The level and its cause, in a sentence.</summary>
     public override string ToString()

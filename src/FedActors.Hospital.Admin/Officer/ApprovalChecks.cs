@@ -55,13 +55,14 @@ internal sealed class ApprovalChecks(DataOfficer officer)
     {
         var limits = officer.Node.ReadLimits();
         var jobs = study.ListJobsForAccessLevel(version, officer.Reader).Concat(more);
-        if (limits.CheckAccess(version.Plan, jobs) is { } accessFault)
+        var access = StudyAccess.Derive(version.Plan, jobs, limits.MinimumCount);
+        if (access.Check(limits.MaximumAccess) is { } accessFault)
             throw new FaultException(accessFault with
             {
                 What = $"Nothing was changed. {accessFault.What}",
                 Where = officer.Node.Settings.Privacy?.Policy ?? officer.Node.File,
-                Fix = "The researchers will see this reason and can request less access. Raise maximum-access only if "
-                    + "your hospital accepts the risks on the study's page.",
+                Fix = "The researchers will see this reason and can request less access. Only if your hospital accepts "
+                    + $"the risks on the study's page, {access.DescribePolicyChange(limits.MaximumAccess)}.",
             });
     }
 

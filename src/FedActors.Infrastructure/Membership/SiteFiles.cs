@@ -1,4 +1,5 @@
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Infrastructure.Membership;
 
@@ -8,11 +9,14 @@ namespace FedActors.Infrastructure.Membership;
 /// <param name="folder">Receives the files.</param>
 public sealed class SiteFiles(string folder)
 {
+    /// <summary>The access level of a hospital that chooses none: only jobs with differential privacy.</summary>
+    public const string DefaultAccess = "private";
+
     private const string PolicyName = "policy.conf";
     private const string LedgerName = "patients.ledger";
 
     /// <summary>The <c>maximum-access</c> of a new policy, as that file writes it.</summary>
-    public string MaximumAccess { get; init; } = "planned";
+    public string MaximumAccess { get; init; } = DefaultAccess;
 
     /// <summary>The node file.</summary>
     public string NodeFile => Path.Combine(folder, "node.conf");
@@ -96,7 +100,7 @@ public sealed class SiteFiles(string folder)
           # trusted: the researchers and the other hospitals can reconstruct your patients' rows.
           maximum-access = {{MaximumAccess}}
           # The lowest minimum-count that a study may ask for. With 1, your data officer can approve exact counts.
-          minimum-count = 1
+          minimum-count = {{(MaximumAccess == DefaultAccess ? StudyPlan.DefaultMinimumCount : 1)}}
 
           # CHECK: studies with differential privacy are possible. Set nominal-patients to a public, rounded number
           # of your patients, and check the budget.

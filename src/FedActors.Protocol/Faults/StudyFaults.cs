@@ -57,8 +57,8 @@ public static class StudyFaults
     /// <c>minimum-count</c> below the policy's, and any custom analysis other than a <c>SumAnalysis</c> with
     /// differential privacy.</summary>
     /// <remedy>Remove the feature identified in the message and run <c>fedactors study amend</c>, or ask the data
-    /// officer to raise <c>maximum-access</c> in the policy. A hospital without a policy file sets this in
-    /// <c>node.hospital.maximum-access</c>.</remedy>
+    /// officer to raise <c>maximum-access</c> in the policy, which starts as <c>private</c>. A hospital without a
+    /// policy file sets this in <c>node.hospital.maximum-access</c>.</remedy>
     public static readonly FaultNumber AccessAbovePolicy = new(8132, ExitCode.Refused);
 
     /// <summary>A hospital's version of FedActors cannot run the job, because it has an older revision of the analysis

@@ -16,8 +16,9 @@ public static class Dossier
         [
             $"FedActors generated these facts from the draft of study {words.Plan.Name}. Each hospital's approval page "
                 + "uses the same sentences, but with the numbers from its own policy and with its own labels. This "
-                + "document assumes a new policy and takes its labels from the researchers' dictionary. It does not "
-                + "say that the study complies with any law; the hospital makes that judgement in the last section.",
+                + "document assumes a new policy that allows the study's access level, and takes its labels from the "
+                + "researchers' dictionary. It does not say that the study complies with any law; the hospital makes "
+                + "that judgement in the last section.",
         ]),
         words.DescribeRequest(),
         words.DescribeDisclosure(),

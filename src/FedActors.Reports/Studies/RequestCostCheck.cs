@@ -67,7 +67,7 @@ public sealed class RequestCostCheck(AnalysisCatalog analyses, ParsingLimit limi
     private StudyDescription CreateDescription(
         StudyPlan plan, ImmutableArray<StudyJob> jobs, DataDictionary dictionary) =>
         new(plan, jobs, dictionary, analyses,
-            new AccessLevelText(plan, jobs, StudyAccess.DefaultMinCount, colluders: 0));
+            new AccessLevelText(plan, jobs, StudyAccess.LowestMinCount, colluders: 0));
 
     private static void RunWithinBudget(Action work)
     {

@@ -14,7 +14,7 @@ internal static class DefaultLimits
     public static void Check(OpenedJob job, List<string> notes)
     {
         var limits = PolicyFile.DefaultUpdates;
-        if (job.Access.Level > StudyAccess.DefaultMaximum)
+        if (job.Access.Level == AccessLevel.Trusted)
             notes.Add(job.Access.DescribeForResearcher());
         var analysis = job.Run.Limits;
         if (analysis.PatientsPerCoefficient < limits.PatientsPerCoefficient)

@@ -55,11 +55,12 @@ public sealed record OpenedJob(
     public static OpenedJob Open(JobFile file, SimulationOptions options, CancellationToken cancellationToken) =>
         new JobOpener(file, options).Open(cancellationToken);
 
-    /// <summary>The access level of a study that plans only this job, at hospitals with a new policy.</summary>
-    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyAccess.DefaultMinCount);
+    /// <summary>The access level of a study that plans only this job.</summary>
+    public StudyAccess Access => StudyAccess.Derive(Run, Roster, StudyAccess.LowestMinCount);
 
-    /// <summary>Names a level that a new policy allows. Null for a higher one, which is among the notes.</summary>
-    public string? DescribeDefaultAccess() => Access.Level <= StudyAccess.DefaultMaximum ? $"{Access}" : null;
+    /// <summary>Names the level. Null for <c>trusted</c>, which is among the notes.</summary>
+    public string? DescribeDefaultAccess() =>
+        Access.Level < AccessLevel.Trusted ? Access.DescribeForResearcher() : null;
 
     /// <summary>A runner for the job's network; null if it has none.</summary>
     public LocalRunner? OpenRunner(Action<string> note)

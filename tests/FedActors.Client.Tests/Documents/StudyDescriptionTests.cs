@@ -188,7 +188,7 @@ public sealed class StudyDescriptionTests
     {
         var plan = MadeUpStudy.Plan([]) with { MinimumCount = minimum, Explore = new(["describe"], 1) };
 
-        var access = new AccessLevelText(plan, [], StudyAccess.DefaultMinCount, colluders: 1);
+        var access = new AccessLevelText(plan, [], StudyAccess.LowestMinCount, colluders: 1);
 
         Assert.That(access.Access.Has(AccessFeature.LowMinimumCount), Is.False);
         Assert.That(string.Concat(access.ListRisks()).Contains("SMALL COUNTS"), Is.EqualTo(minimum < 5));

@@ -52,7 +52,7 @@ public sealed class DemoTests
         await browser.InspectAsync(officer, "demo-approval");
         await Chromium.TakePictureAsync(officer, "hospital-console");
         Assert.That(await officer.InnerTextAsync("main"),
-            Does.Contain("may spend epsilon 3 ").And.Contain("Special risks: none")
+            Does.Contain("may spend epsilon 2 ").And.Contain("Special risks: none")
                 .And.Not.Contain("not stated").And.Not.Contain("epsilon 10").And.Not.Contain("l2"));
 
         await officer.EmulateMediaAsync(new() { Media = Media.Print });

@@ -5,6 +5,7 @@ using FedActors.Core.Steps;
 using FedActors.Core.Studies;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Learning.Training;
+using FedActors.Protocol.Identity;
 using FedActors.Protocol.Text;
 
 namespace FedActors.Node.Tests.Configuration;
@@ -31,6 +32,25 @@ public sealed class SampleLimitsTests
         }
     }
 
+    [TestCase("--job", "cancer-prognosis/job.conf")]
+    [TestCase("--job", "cancer-prognosis/demo.conf")]
+    [TestCase("--job", "cancer-prognosis/thousand-hospitals.conf")]
+    [TestCase("--job", "breast-tumour/job.conf")]
+    [TestCase("--study", "stroke-trial/study-with-noise.conf")]
+    public async Task The_policy_that_join_writes_allows_a_private_sample(string option, string sample)
+    {
+        await using var federation = new SmallFederation();
+        var office = federation.Office;
+        var invitation = office.Federation.Invite("rome", Role.Hospital, office.Folder, TimeSpan.FromDays(1));
+        Fedactors.RunHere("join", invitation, "--dir", office.PathOf("rome"));
+
+        var (exit, output, error) = Fedactors.RunHere("policy", "test", "--policy",
+            office.PathOf("rome", "policy.conf"), option, Path.Combine(Checkout.Root, "samples", sample));
+
+        Assert.That(exit, Is.Zero, output + error);
+        Assert.That(error, Does.Not.Contain("would decline"));
+    }
+
     [Test]
     public void The_README_of_each_sample_names_its_access_level()
     {
@@ -50,7 +70,7 @@ public sealed class SampleLimitsTests
         {
             var plan = StudyFile.Read(Path.Combine(folder, "study.conf"));
             var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
-            return StudyAccess.Derive(plan, planned, StudyAccess.DefaultMinCount).Level;
+            return StudyAccess.Derive(plan, planned, StudyAccess.LowestMinCount).Level;
         }
         // Some samples write their jobs in code. Two of those always use differential privacy.
         if (!File.Exists(Path.Combine(folder, "job.conf")))

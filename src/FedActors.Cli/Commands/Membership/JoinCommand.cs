@@ -30,7 +30,7 @@ internal static class JoinCommand
             "A hospital's proxy, such as http://proxy.example.org:3128. Default: the variable HTTPS_PROXY.");
         var access = WithDefault("--maximum-access", "LEVEL",
             "The highest access level in a hospital's new policy: private, planned or trusted.",
-            EnumText.Of(StudyAccess.DefaultMaximum));
+            SiteFiles.DefaultAccess);
         access.AcceptOnlyFromAmong([.. Enum.GetValues<AccessLevel>().Select(level => EnumText.Of(level))]);
         var wait = Switch("--wait",
             "Waits for admission. Without this option, the node or a person's next command completes the process.");

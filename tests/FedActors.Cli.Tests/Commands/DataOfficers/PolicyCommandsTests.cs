@@ -79,11 +79,33 @@ public sealed class PolicyCommandsTests
     [TestCase("", "participation.minimum = 4, training.algorithm = fedavg", "trusted")]
     [TestCase("minimum-count = 4", "", "trusted")]
     [TestCase("explore { analyses = [describe], jobs = 1 }", "", "trusted")]
-    public async Task A_study_has_the_level_of_its_features_and_a_new_policy_refuses_the_level_trusted(
+    public async Task A_study_has_the_level_of_its_features_and_a_planned_policy_refuses_the_level_trusted(
         string study, string job, string level)
     {
-        File.WriteAllText(
-            In("policy.conf"), "policy { scope = ward, nominal-patients = 900, maximum-access = planned }");
+        var exitCode = await TestStudy("maximum-access = planned", study, job);
+
+        Assert.That(exitCode, Is.EqualTo(level == "trusted" ? 2 : 0), $"{_progress}");
+        Assert.That((string?)JsonNode.Parse(_output.ToString())!["access"], Is.EqualTo(level));
+    }
+
+    [TestCase("", "", "set maximum-access = planned in", "maximum-access = planned")]
+    [TestCase("", "minimum-count = 1", "set maximum-access = planned and lower minimum-count to the study's in",
+        "maximum-access = planned, minimum-count = 1")]
+    [TestCase("maximum-access = planned", "minimum-count = 1", "lower minimum-count to the study's in",
+        "maximum-access = planned, minimum-count = 1")]
+    [TestCase("", "minimum-count = 1, explore { analyses = [describe], jobs = 1 }", "set maximum-access = trusted in",
+        "maximum-access = trusted")]
+    public async Task A_refusal_names_the_smallest_change_of_the_policy_that_allows_the_study(
+        string policy, string study, string advice, string changedPolicy)
+    {
+        Assert.That(await TestStudy(policy, study, job: ""), Is.EqualTo((int)ExitCode.Refused));
+        Assert.That($"{_output}{_progress}".Replace("\\u0027", "'"), Does.Contain($"ask the data officer to {advice}"));
+        Assert.That(await TestStudy(changedPolicy, study, job: ""), Is.Zero);
+    }
+
+    private Task<int> TestStudy(string policy, string study, string job)
+    {
+        File.WriteAllText(In("policy.conf"), $"policy {{ scope = ward, nominal-patients = 900\n{policy} }}");
         File.WriteAllText(In("job.conf"), $$"""
             job {
               name = fit, target = y, inputs = [x]
@@ -99,11 +121,7 @@ public sealed class PolicyCommandsTests
             }
             """);
 
-        var exitCode =
-            await Run("policy", "test", "--policy", In("policy.conf"), "--study", In("study.conf"), "--json");
-
-        Assert.That(exitCode, Is.EqualTo(level == "trusted" ? 2 : 0), $"{_progress}");
-        Assert.That((string?)JsonNode.Parse(_output.ToString())!["access"], Is.EqualTo(level));
+        return Run("policy", "test", "--policy", In("policy.conf"), "--study", In("study.conf"), "--json");
 
         string In(string file) => Path.Combine(_folder, file);
     }
