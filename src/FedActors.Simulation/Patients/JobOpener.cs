@@ -33,6 +33,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     {
         var source = ReadSource();
         var requested = ReadJob();
+        string[] jobNotes = [.. _notes, SimulatedColumns.DraftedDictionaryNote];
         var training = file.Trains ? new TrainingRequest(requested) : null;
         var queried = options.Queried ?? PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
         var job = training is not null && MustKeepHoldout(training, queried) ? training.KeepHeldOut() : requested;
@@ -57,6 +58,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             NoteHospitalSpecificValues(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
         {
+            DataNotes = [.. _notes.Except(jobNotes)],
             Dataset = dataset,
             Queried = queried,
             Start = warmStart?.Weights ?? file.InitialWeights,

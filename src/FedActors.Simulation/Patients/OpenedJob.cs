@@ -27,6 +27,10 @@ namespace FedActors.Simulation.Patients;
 public sealed record OpenedJob(
     JobFile File, AnalysisRun Run, PatientSource Source, Cohort Cohort, ImmutableArray<string> Notes)
 {
+    /// <summary>The <see cref="Notes"/> that come from reading the data, and so may name a row, a file or a value.
+    /// </summary>
+    public ImmutableArray<string> DataNotes { get; init; } = [];
+
     /// <summary>All patients and columns of the query.</summary>
     public Cohort Dataset { get; init; } = Cohort;
 

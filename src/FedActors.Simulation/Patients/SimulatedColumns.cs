@@ -23,6 +23,10 @@ namespace FedActors.Simulation.Patients;
 /// table, with the job's overrides applied.</summary>
 internal sealed class SimulatedColumns
 {
+    public const string DraftedDictionaryNote =
+        "The ranges and categories of this job come from a dictionary that was drafted from the patients. Epsilon does "
+        + "not cover them. For a real study, agree on a public dictionary.";
+
     // A category with more values becomes an input only if the job lists it.
     private const int MaxLevels = 100;
 
@@ -126,8 +130,7 @@ internal sealed class SimulatedColumns
         notes.AddRange(inferred.SelectMany(DictionaryDraft.Advise));
         notes.AddRange(inferred.Select(entry => _frame?.ExplainLabels(entry)).OfType<string>());
         if (_job.HasNoise && inferred.Count > 0)
-            notes.Add("The ranges and categories of this job come from a dictionary that was drafted from the "
-                + "patients. Epsilon does not cover them. For a real study, agree on a public dictionary.");
+            notes.Add(DraftedDictionaryNote);
         return draft;
     }
 

@@ -110,7 +110,7 @@ internal sealed class Comparison : IDisposable
     {
         if (!WasFinished(finished) || _results.Read() is not { } saved)
             return null;
-        var lacksNotes = _job.Opened.Notes.Except(finished.Result.Warnings.Select(warning => warning.Text)).Any()
+        var lacksNotes = _job.Opened.DataNotes.Except(finished.Result.Warnings.Select(warning => warning.Text)).Any()
             && !_results.Contains(ReportView.PatientDataFile);
         if (lacksNotes || _results.HasImagesInReport())
             return null;

@@ -98,7 +98,7 @@ public sealed class SimulationRun
 
         var notes = _job.Notes.Except(result.Warnings.Select(warning => warning.Text)).ToList();
         // The report of a statistic only counts its notes.
-        List<string> dataNotes = _comparison is null ? [] : [.. notes.Intersect(_job.Opened.Notes)];
+        List<string> dataNotes = _comparison is null ? [] : [.. notes.Intersect(_job.Opened.DataNotes)];
         var view = new ReportView(result, outcome.DataDescription)
         {
             IsSimulation = true,
