@@ -136,8 +136,8 @@ public sealed class OutputFolder : IDisposable
     private static void Empty(string path)
     {
         new ResultFolder(path).Clear();
-        foreach (var file in (string[])["state.db", "state.db-wal", "state.db-shm"])
-            File.Delete(System.IO.Path.Combine(path, file));
+        foreach (var ending in (string[])["", "-wal", "-shm", JournalMigration.CopySuffix])
+            File.Delete(System.IO.Path.Combine(path, $"state.db{ending}"));
         foreach (var name in WorkFolders)
             UntrustedFiles.DeleteFolder(System.IO.Path.Combine(path, name));
     }
