@@ -326,6 +326,7 @@ def simulation(
     hospital: str = "hospital",
     patient: str | None = None,
     *,
+    one_row_per_patient: bool = False,
     files: PathLike | None = None,
     dictionary: Settings | None = None,
     variables: Mapping[str, Any] | None = None,
@@ -339,6 +340,8 @@ def simulation(
         status with several causes need an order: ``pd.Categorical(column, values, ordered=True)``.
     :param hospital: The column that names each row's hospital.
     :param patient: The patient ID column. Default: ``patient`` if present, otherwise each row is one patient.
+    :param one_row_per_patient: True declares that each row is a different person. Without it or ``patient``, a column
+        that looks like a repeating ID stops the job.
     :param files: The base folder for paths in file columns. Default: the current folder.
     :param dictionary: A dict amends the inferred dictionary: ``{"bmi": {"step": 0.1}}``. A file replaces it.
     :param variables: As in a study: ``{"old": {"is": "age >= 80", "label": "80 years or older"}}``.
@@ -348,6 +351,7 @@ def simulation(
     """
     shared = {"dictionary": _keep(dictionary), "variables": variables, "populations": populations, "compare": compare}
     shared["files"] = None if files is None else locate(files)
+    shared["oneRowPerPatient"] = one_row_per_patient
     return Simulation(frame, hospital, patient, {**shared, "folder": locate(out)})
 
 

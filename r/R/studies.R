@@ -1,8 +1,9 @@
 # Where jobs run: on a data frame, or in a study of a federation.
 
 fa_simulation <- function(data, hospital = "hospital", patient = NULL, dictionary = NULL, variables = NULL,
-                          populations = NULL, out = "out") {
-  shared <- list(dictionary = keep(dictionary), variables = variables, populations = populations, folder = locate(out))
+                          populations = NULL, out = "out", one_row_per_patient = FALSE) {
+  shared <- list(dictionary = keep(dictionary), variables = variables, populations = populations, folder = locate(out),
+                 oneRowPerPatient = one_row_per_patient)
   data <- assign_roles(data, hospital, patient)
   structure(list(data = data, hospital = hospital, shared = shared), class = "fa_simulation")
 }

@@ -9,7 +9,8 @@ environment variable \env{FEDACTORS_PROGRAM}.
 }
 \usage{
 fa_simulation(data, hospital = "hospital", patient = NULL, dictionary = NULL,
-              variables = NULL, populations = NULL, out = "out")
+              variables = NULL, populations = NULL, out = "out",
+              one_row_per_patient = FALSE)
 fa_study(name, identity = NULL, out = "out")
 }
 \arguments{
@@ -19,6 +20,8 @@ fa_study(name, identity = NULL, out = "out")
     several causes, cannot be character columns.}
   \item{hospital}{The column that names each row's hospital. A formula calls it \code{hospital}.}
   \item{patient}{The patient ID column. Default: \code{patient} if present, otherwise each row is one patient.}
+  \item{one_row_per_patient}{\code{TRUE} declares that each row is a different person. Without it or \code{patient},
+    a column that looks like a repeating ID stops the job.}
   \item{dictionary}{A list amends the draft dictionary inferred from the data: \code{list(bmi = list(step = 0.1))}, or a
   list from
     \code{\link{fa_dictionary}}. A file replaces the draft.}

@@ -53,10 +53,12 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
 
     /// <summary>Decides who trains and who tests. The result has one hospital, and only declared columns.</summary>
     /// <param name="notes">Receives advice for the hospital; null if nobody reads it.</param>
-    /// <exception cref="FaultException">FA-20nn: a column with a special meaning is wrong.</exception>
+    /// <exception cref="FaultException">FA-20nn: a column with a special meaning is wrong, or the rows fail
+    /// <see cref="PrivacyUnit"/>.</exception>
     public Cohort Divide(KeyedHoldout holdout, List<string>? notes = null)
     {
         var whole = Cohort.Of(Table, Own, holdout, Source.Where);
+        PrivacyUnit.RequireAtHospital(whole, Source);
         var declared = whole.Select(all => all, whole.Table.Keep(Dictionary));
         notes?.AddRange(Advise(whole, declared));
         return declared;
@@ -67,8 +69,6 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         var table = declared.Table;
         List<string> notes = [.. whole.Notes, .. ColumnChecks.ListUselessColumnWarnings(declared.Hospitals[0].Train)];
         notes.AddRange(table.Columns.Select(column => NumberChecks.FindWarning(column, table.Rows)).OfType<string>());
-        notes.AddRange(HospitalChecks.ListSharedIds(whole, whole.Table)
-            .Select(column => HospitalChecks.DescribeSharedId(column, isFrame: false)));
         if (whole.Table.Columns.Except(table.Columns).Select(column => column.Name).ToList() is [_, ..] hidden)
             notes.Add($"No job can read these columns, because they are not declared: {TruncatedList.Of(hidden)}.");
         return notes;

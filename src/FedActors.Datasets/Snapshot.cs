@@ -122,9 +122,7 @@ public sealed class Snapshot
     /// <exception cref="InvalidDataException">Another version has written the bytes.</exception>
     internal static Snapshot Read(BinaryReader reader)
     {
-        if (reader.ReadString() != Format)
-            throw new InvalidDataException("The snapshot is in a different format.");
-        var header = JsonSerializer.Deserialize<Header>(reader.ReadString())!;
+        var header = ReadHeader(reader);
         var patientHashes = ReadArray<ulong>(reader);
         var validationHashes = ReadArray<byte>(reader);
         var holdoutRanks = ReadArray<double>(reader);
@@ -140,6 +138,13 @@ public sealed class Snapshot
             header, defaultSplit, ReadRecords(), holdoutRanks.Length == table.Rows ? holdoutRanks : null);
 
         PatientRecords ReadRecords() => new(table, ReadArray<int>(reader), ReadArray<int>(reader));
+    }
+
+    /// <summary>Reads no row. Returns the snapshot's query, or null if the snapshot has patient IDs.</summary>
+    internal static string? ReadQueryWithoutIds(BinaryReader reader)
+    {
+        var header = ReadHeader(reader);
+        return header.HasPatientIds ? null : header.Query;
     }
 
     internal void Write(BinaryWriter writer)
@@ -159,6 +164,13 @@ public sealed class Snapshot
             WriteArray(writer, records.Rows);
             WriteArray(writer, records.Patients);
         }
+    }
+
+    private static Header ReadHeader(BinaryReader reader)
+    {
+        if (reader.ReadString() != Format)
+            throw new InvalidDataException("The snapshot is in a different format.");
+        return JsonSerializer.Deserialize<Header>(reader.ReadString())!;
     }
 
     private static void WriteColumn(BinaryWriter writer, Column column, int[] rows, double[] numbers)

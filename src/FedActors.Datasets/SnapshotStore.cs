@@ -40,6 +40,22 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         }
     }
 
+    /// <summary>The query of a snapshot without patient IDs. Null for any other snapshot, and for one that
+    /// <see cref="Open"/> would refuse as unreadable.</summary>
+    public string? FindQueryWithoutIds(Digest hash)
+    {
+        try
+        {
+            using var reader = new BinaryReader(File.OpenRead(GetPath(hash, "rows")));
+            return Snapshot.ReadQueryWithoutIds(reader);
+        }
+        catch (Exception e) when (
+            e is IOException or UnauthorizedAccessException or InvalidDataException or JsonException or FormatException)
+        {
+            return null;
+        }
+    }
+
     public bool Contains(Digest hash) => File.Exists(GetPath(hash, "rows"));
 
     /// <summary>The name that a snapshot would get.</summary>

@@ -35,6 +35,8 @@ public sealed record SimulatedFederation
 
     private bool Compares { get; init; } = true;
 
+    private bool HasOneRowPerPatient { get; init; }
+
     /// <summary>Creates a federation from a copy of the rows.</summary>
     /// <typeparam name="TRow">Each public property becomes a column with its name in snake case. It can be a number, a
     /// bool, an enum, a string, or an array of numbers. Null and NaN are missing values.</typeparam>
@@ -76,6 +78,9 @@ public sealed record SimulatedFederation
         return With(new Outage.Crash(FindHospital(hospital), aggregation));
     }
 
+    /// <summary>Declares that each row is a different person, even if a column looks like a repeating ID.</summary>
+    public SimulatedFederation WithOneRowPerPatient() => this with { HasOneRowPerPatient = true };
+
     /// <summary>Saves time by training only the federated model, without a
     /// <see cref="FederatedResult.Comparison"/>.</summary>
     public SimulatedFederation WithoutComparison() => this with { Compares = false };
@@ -105,7 +110,7 @@ public sealed record SimulatedFederation
         var folder = Path.Combine(scratch.Path, "out");
         var options = new SimulationOptions(source.Path, DataDirectory: null, folder, Overrides: [], Fresh: true)
         {
-            Frame = _patients,
+            Frame = _patients with { HasOneRowPerPatient = HasOneRowPerPatient },
             Catalog = Analyses,
             Outages = Outages,
             Compares = Compares,

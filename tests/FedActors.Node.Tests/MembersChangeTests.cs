@@ -77,6 +77,7 @@ public sealed class MembersChangeTests
         await File.AppendAllTextAsync(file, $$"""
             node.hospital.datasets.ward {
               query = "SELECT range % 10 AS x, range % 3 = 0 AS y FROM range(30)"
+              one-row-per-patient = true
               {{SmallFederation.Dictionary}}
             }
             """);

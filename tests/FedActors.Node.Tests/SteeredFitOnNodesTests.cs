@@ -56,7 +56,7 @@ public sealed class SteeredFitOnNodesTests
             var config = federation.Office.NodeFile(hospital, $$"""
                 hospital {
                   maximum-access = trusted
-                  datasets.ward { query = "{{query}}", {{SmallFederation.Dictionary}} }
+                  datasets.ward { query = "{{query}}", one-row-per-patient = true, {{SmallFederation.Dictionary}} }
                 }
                 """);
             await federation.StartAsync(config);

@@ -151,19 +151,55 @@ public sealed class SimulatedFederationTests
         Assert.That(done.Details.Patients!.Dropped, Is.LessThan(Patients / 4));
     }
 
-    [TestCase("", true)]
-    [TestCase("where = \"visit == 0\"", false)]
-    public async Task An_unused_id_column_gives_a_warning_if_the_selected_rows_repeat_it(string keys, bool warns)
+    [Test]
+    public async Task An_unused_id_column_stops_a_job_whose_selected_rows_repeat_it()
     {
-        var rows = ListRows(hospitals: 4).Select(
-            (row, index) => new { row.Hospital, row.Age, SubjectId = index % 100, Visit = index / 100 });
+        const string Describe = "analysis = describe, inputs = [age]";
+        var federation = SimulatedFederation.FromRows(ListRows(hospitals: 4).Select(
+            (row, index) => new { row.Hospital, row.Age, SubjectId = index % 100, Visit = index / 100 }));
 
-        var done = await SimulatedFederation.FromRows(rows)
-            .RunAsync(Job($"analysis = describe, inputs = [age], {keys}"));
+        var firstVisits = await federation.RunAsync(Job($"{Describe}, where = \"visit == 0\""));
 
-        var columns = done.Details.Warnings.Where(item => item.Code == "FA-4109").Select(item => item.Columns?[0]);
-        Assert.That(columns, warns ? Is.EqualTo(["subject_id"]) : Is.Empty);
-        Assert.That(done.Warnings.Any(warning => warning.StartsWith("FA-4109")), Is.EqualTo(warns));
+        Assert.That(firstVisits.Details.Patients!.Used, Is.EqualTo(100));
+        await Assert.ThatAsync(() => federation.RunAsync(Job(Describe)),
+            Throws.InstanceOf<FedActorsException>().With.Message.Contains("FA-2042")
+                .And.Message.Contains("subject_id"));
+        await Assert.ThatAsync(() => federation.WithOneRowPerPatient().RunAsync(Job(Describe)),
+            Throws.InstanceOf<FedActorsException>().With.Message.Contains("FA-2043"));
+    }
+
+    [Test]
+    public async Task Hospitals_that_each_number_their_patients_from_zero_can_declare_one_row_per_patient()
+    {
+        const string Describe = "analysis = describe, inputs = [age]";
+        var federation = SimulatedFederation.FromRows(ListRows(hospitals: 4).GroupBy(row => row.Hospital)
+            .SelectMany(rows => rows.Select((row, index) => new { row.Hospital, row.Age, PatientId = index })));
+
+        var byMethod = await federation.WithOneRowPerPatient().RunAsync(Job(Describe));
+        var byKey = await federation.RunAsync(Job($"{Describe}, data.one-row-per-patient = true"));
+
+        Assert.That(byMethod.Details.Patients!.Used, Is.EqualTo(Patients));
+        Assert.That(byKey.Details.Patients, Is.EqualTo(byMethod.Details.Patients));
+        await Assert.ThatAsync(() => federation.RunAsync(Job(Describe)),
+            Throws.InstanceOf<FedActorsException>().With.Message.Contains("FA-2042"));
+    }
+
+    [Test]
+    public async Task A_training_stops_at_an_input_that_groups_matching_rows_whatever_its_name()
+    {
+        var random = new Random(1);
+        var people = Enumerable.Range(0, 150).Select(number => new
+        {
+            Hospital = $"h{number % 3}",
+            Kennung = 1000 + number,
+            Age = random.Next(20, 90),
+            Height = random.Next(150, 200),
+            Died = random.Next(2) == 0,
+        });
+        var visits = SimulatedFederation.FromRows(people.SelectMany(person => Enumerable.Repeat(person, 3)));
+
+        await Assert.ThatAsync(() => visits.RunAsync(new TrainingJob("died")),
+            Throws.InstanceOf<FedActorsException>().With.Message.Contains("FA-2042").And.Message.Contains("kennung"));
     }
 
     private static FederatedJob Job(string keys) => FederatedJob.Parse($"job {{ {keys} }}");

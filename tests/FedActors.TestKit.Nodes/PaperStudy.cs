@@ -51,7 +51,13 @@ public sealed class PaperStudy
 
     /// <summary>Runs a query, as an approval does.</summary>
     public static Snapshot TakeSnapshot(PatientSource source, DataDictionary dictionary, byte[] holdoutKey) =>
-        Snapshot.Take(Plan("ward"), DatasetRows.Read(source, dictionary), holdoutKey);
+        Snapshot.Take(Plan("ward"), DeclarePatients(DatasetRows.Read(source, dictionary)), holdoutKey);
+
+    /// <summary>Declares one row per patient, unless the rows have the column patient.</summary>
+    public static DatasetRows DeclarePatients(DatasetRows rows) => rows with
+    {
+        Source = rows.Source with { HasOneRowPerPatient = rows.Table.Find(PatientSource.PatientColumn) is null },
+    };
 
     /// <summary>Runs a query, and stores its rows. Returns the snapshot's hash.</summary>
     public static Digest StoreSnapshot(SnapshotStore store, PatientSource source, DataDictionary dictionary)

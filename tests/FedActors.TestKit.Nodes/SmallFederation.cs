@@ -170,6 +170,7 @@ public sealed class SmallFederation(params string[] hospitals) : IAsyncDisposabl
               {{section}}
               datasets.ward {
                 query = "SELECT x, y = 'a' AS y, {{heldOut}} AS held_out FROM 'p.csv'"
+                one-row-per-patient = true
                 {{Dictionary}}
               }
             }

@@ -203,6 +203,11 @@ public sealed class JobFile
         return PatientSection.Read(data, folder);
     }
 
+    /// <summary>Whether the data section declares one row per patient. This also applies to a data frame.</summary>
+    /// <param name="faults">Receives the faults.</param>
+    public bool DeclaresOneRowPerPatient(List<Fault> faults) => HasData
+        && HoconReader.Of(_text.Given, "job.data", Path, faults).Switch(PatientSource.OneRowPerPatientKey, false);
+
     /// <summary>The entries of <see cref="DraftKey"/>, as they are written. Only a draft can complete them.</summary>
     public JsonObject ListDraftChanges() => _text.Given.HasPath($"job.{DraftKey}")
         ? HoconReader.Of(_text.Given, $"job.{DraftKey}", Path, []).ToTree()

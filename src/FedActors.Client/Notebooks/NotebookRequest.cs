@@ -34,6 +34,9 @@ public sealed record NotebookRequest
     /// <inheritdoc cref="DataFrame.Folder"/>
     public string? Files { get; init; }
 
+    /// <inheritdoc cref="DataFrame.HasOneRowPerPatient"/>
+    public bool OneRowPerPatient { get; init; }
+
     /// <summary>In a simulation, replaces the job's dictionary; if the job has none, an object amends the inferred
     /// draft. For <c>write</c>, replaces the hospitals' dictionary.</summary>
     public JsonNode? Dictionary { get; init; }
@@ -118,8 +121,9 @@ public sealed record NotebookRequest
         _ => throw CreateUsageFault("A dictionary must be a file or have one entry per column."),
     };
 
-    public DataFrame RequireFrame() =>
-        Frame is null ? throw CreateUsageFault("The request has no data frame.") : Frame with { Folder = Files };
+    public DataFrame RequireFrame() => Frame is null
+        ? throw CreateUsageFault("The request has no data frame.")
+        : Frame with { Folder = Files, HasOneRowPerPatient = OneRowPerPatient };
 
     internal static JobSource ReadJob(JsonNode? job) => job switch
     {

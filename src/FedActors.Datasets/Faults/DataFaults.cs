@@ -30,6 +30,25 @@ public static class DataFaults
     /// message.</remedy>
     public static readonly FaultNumber PatientsDependOnOthers = new(2040, ExitCode.BadInput);
 
+    /// <summary>Nothing says which rows belong to one person, so epsilon, standard errors and patient counts could
+    /// refer to rows instead of people. A hospital serves a dataset only if it has a <c>patient</c> column or declares
+    /// one row per patient, and a simulation asks for the same when a column looks like a repeating ID. If a study's
+    /// snapshot has neither, its new jobs wait and spend no budget.</summary>
+    /// <remedy>Return the ID column under the name <c>patient</c>, as in <c>SELECT patient_id AS patient</c>. If each
+    /// row is a different person, you can instead add <c>one-row-per-patient = true</c> beside the query. Waiting jobs
+    /// start once the hospital adds that line to the unchanged query, or its data officer runs
+    /// <c>fedactors study renew</c> after the query has changed. See
+    /// [datasets.md](../deploy/datasets.md#say-who-the-patients-are).</remedy>
+    public static readonly FaultNumber PatientsUnidentified = new(2042, ExitCode.BadInput);
+
+    /// <summary>The rows contradict what the dataset says about its patients. Either <c>one-row-per-patient</c> is set
+    /// although the <c>patient</c> column repeats, or rows that would count as different patients of one hospital share
+    /// a value in a column such as <c>patient_id</c>.</summary>
+    /// <remedy>Return the column that identifies a person under the name <c>patient</c>, and remove
+    /// <c>one-row-per-patient</c>. If the column in the message does not identify a person, leave it out of the query
+    /// or rename it.</remedy>
+    public static readonly FaultNumber PatientIdRepeats = new(2043, ExitCode.BadInput);
+
     /// <summary>The database rejected the query, and the message comes from the database itself. Because it may quote a
     /// patient's row, a node logs only the safe part, but <c>fedactors doctor</c> displays it in full at the hospital.
     /// This error also occurs when a CSV file uses a format that the query does not declare, in which case the message

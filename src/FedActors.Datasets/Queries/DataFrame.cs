@@ -22,10 +22,14 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     /// <summary>The folder in which a column of files names its paths; null for the current one.</summary>
     public string? Folder { get; init; }
 
+    /// <inheritdoc cref="PatientSource.HasOneRowPerPatient"/>
+    public bool HasOneRowPerPatient { get; init; }
+
     /// <summary>A source that presents these rows.</summary>
     public PatientSource ToSource() => new(Query: "", Where)
     {
         Frame = this,
+        HasOneRowPerPatient = HasOneRowPerPatient,
         Folders = [Folder ?? Environment.CurrentDirectory],
         MayQuote = true,
     };

@@ -16,6 +16,9 @@ public sealed record PatientSource(string Query, string Where)
     /// <summary>The column that names a file for each row, such as an image.</summary>
     public const string FileColumn = PatientRoles.File;
 
+    /// <summary>The setting behind <see cref="HasOneRowPerPatient"/>.</summary>
+    public const string OneRowPerPatientKey = "one-row-per-patient";
+
     /// <summary>Reads files: CSV, Parquet and JSON.</summary>
     public const string Files = "duckdb";
 
@@ -36,6 +39,9 @@ public sealed record PatientSource(string Query, string Where)
 
     /// <summary>Whether one patient must not change the row of another. A privacy ledger depends on this.</summary>
     public bool KeepsPatientsApart { get; init; }
+
+    /// <summary>Whether the source declares that each row is a different person.</summary>
+    public bool HasOneRowPerPatient { get; init; }
 
     /// <summary>Whether a fault may repeat the database's message, which can quote a patient's row. True on a person's
     /// screen, false in the log of a node.</summary>

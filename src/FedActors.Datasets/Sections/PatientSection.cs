@@ -40,6 +40,7 @@ public static class PatientSection
                 : ReadFile(data, "connection-file", Path.Combine(sectionFolder, connection)),
             Folders = folder is null ? [sectionFolder] : [folder, sectionFolder],
             Sha256 = ReadChecksums(data.Section("sha256")),
+            HasOneRowPerPatient = data.Switch(PatientSource.OneRowPerPatientKey, otherwise: false),
             Story = description,
             MemoryMegabytes = (int)data.Integer("memory", MinMegabytes, MaxMegabytes, DefaultMegabytes),
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),

@@ -141,7 +141,7 @@ public sealed class StudyDecisions(DataOfficer officer)
         RecordIfUnchanged(reviewed, () =>
         {
             draft.Publish();
-            return approval with { Snapshot = draft.Hash };
+            return approval with { Snapshot = draft.Hash, HasOneRowPerPatient = !snapshot.HasPatientIds };
         });
         officer.Retention.DeleteUnusedSnapshots();
     }

@@ -473,6 +473,8 @@ public sealed record StudyReview(
                 + $"{Plan.Name}'.";
         if (OptOutFault is { } change)
             yield return FormatFault(change);
+        if (HasApproval && UnidentifiedSnapshot.Find(Node, Study, () => Node.Settings.Datasets) is { } unidentified)
+            yield return FormatFault(unidentified);
         if (Study.Jobs.Exists(Study.IsOutdated))
             yield return "Earlier jobs of this study used an earlier snapshot. Each planned job may run once more. A "
                 + "similar job without differential privacy reveals the patients who differ between the snapshots.";

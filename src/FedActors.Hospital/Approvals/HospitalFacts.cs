@@ -29,6 +29,10 @@ public sealed record HospitalFacts(HospitalId Hospital, Roster Roster, DateTimeO
     /// list, and no job begins without them.</summary>
     public Digest OptOuts { get; init; }
 
+    /// <summary>Whether nothing says which rows of a study's snapshot belong to one patient. Only the agent's workers
+    /// can tell, and no job begins without them.</summary>
+    public Func<StudyEntry, bool> LacksPatientIds { get; init; } = _ => false;
+
     /// <summary>The policy's public number of patients.</summary>
     public long NominalPatients { get; init; } = NoPolicy;
 }

@@ -177,7 +177,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         try
         {
             return EvaluateRevision(job) ?? EvaluateOutline(job) ?? EvaluateNoise(job, study)
-                ?? EvaluateStatus(job, study) ?? EvaluateOptOuts(job, study)
+                ?? EvaluateStatus(job, study) ?? EvaluateOptOuts(job, study) ?? EvaluatePatientIds(job, study)
                 ?? EvaluateSource(job) ?? EvaluateNetwork(job) ?? new RequestVerdict(job.Hash, Verdict.Approved);
         }
         // A newer version may refuse a job that an older one has accepted.
@@ -292,6 +292,13 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     private RequestVerdict? EvaluateOptOuts(JobEntry job, StudyEntry study) =>
         job.Begun is null && !study.Follows(site.OptOuts)
             ? CreatePendingVerdict(job, JobFaults.ApprovalPending, "This hospital is waiting for its data officer.")
+            : null;
+
+    private RequestVerdict? EvaluatePatientIds(JobEntry job, StudyEntry study) =>
+        job.Begun is null && site.LacksPatientIds(study)
+            ? CreatePendingVerdict(job, JobFaults.ApprovalPending,
+                "This hospital must first say which rows belong to one patient. Ask its operator to run 'fedactors "
+                    + "doctor'.")
             : null;
 
     private RequestVerdict? EvaluateSource(JobEntry job) => FindStatus(job).FindUnreviewedSource() is { } source

@@ -90,6 +90,11 @@ public abstract record StudyEvent(DateTimeOffset At)
         /// <summary>Names the list of opt-outs that the snapshot follows; default if it was empty.</summary>
         public Digest OptOuts { get; init; }
 
+        /// <summary>Whether the snapshot has no patient IDs, and was taken from a dataset that declared one row per
+        /// patient.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasOneRowPerPatient { get; init; }
+
         /// <summary>The approval holds only for these keys of the study's people and hospitals.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
     }

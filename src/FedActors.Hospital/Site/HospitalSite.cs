@@ -98,7 +98,8 @@ public sealed record HospitalSite(
     public HospitalFacts GatherFacts()
     {
         var current = ReadPrivacy is null ? this : With(ReadPrivacy());
-        return current.GetFacts(Studies!.Clock.GetUtcNow()) with { OptOuts = Studies.HashOptOuts() };
+        var facts = current.GetFacts(Studies!.Clock.GetUtcNow());
+        return facts with { OptOuts = Studies.HashOptOuts(), LacksPatientIds = Studies.LacksPatientIds };
     }
 
     /// <summary>Gets an entry before anything leaves the hospital. Null in a simulation.</summary>

@@ -17,6 +17,9 @@ public sealed record HospitalStudies(IStoredStudyLog StudyLog, StudyReader Reade
     /// <summary>Names today's list of opt-outs. It may read a file.</summary>
     public Func<Digest> HashOptOuts { get; init; } = () => default;
 
+    /// <summary>As <see cref="HospitalFacts.LacksPatientIds"/>. It may read files.</summary>
+    public Func<StudyEntry, bool> LacksPatientIds { get; init; } = _ => false;
+
     /// <summary>Tries each request before the hospital keeps it. Null in a simulation, which has no strangers.
     /// </summary>
     public IRequestCostCheck? Trial { get; init; }

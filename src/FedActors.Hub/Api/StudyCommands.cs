@@ -104,7 +104,9 @@ internal static class StudyCommands
         catalogue = catalogue with { Lists = [.. catalogue.Lists.Where(list => request.Includes(list.Hospital))] };
         if (ListVersions(catalogue, request.Name) is not [var commonVersion, .. var others])
             throw new FaultException(new Fault(JobFaults.DatasetUnavailable,
-                $"No hospital offers a dataset '{request.Name}'.", "", "'datasets list' shows the datasets."));
+                $"No hospital offers a dataset '{request.Name}'.", "",
+                "'datasets list' shows the datasets. If one is missing, ask the hospital's operator to run "
+                    + "'fedactors doctor'."));
         var dictionary = DictionaryFile.Write(commonVersion.Columns);
         var notes =
             others.Select(other => UntrustedText.Sanitize($"At {string.Join(", ", other.Hospitals)}, these columns are "

@@ -73,6 +73,7 @@ public sealed class SiteFiles(string folder)
             #   admissions {
             #     dictionary = "dictionary.conf"
             #     query = "SELECT patient_id AS patient, age, systolic, outcome FROM 'patients.csv'"
+            #     # Without a column patient, state that each row is a different person: one-row-per-patient = true
             #   }
             # }
             # For networks, set a Python with torch, numpy, pillow, pydicom and nibabel. 'fedactors doctor' checks it.

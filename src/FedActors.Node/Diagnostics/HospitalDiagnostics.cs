@@ -84,6 +84,8 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
                 "Restore the snapshots folder, or run 'fedactors study renew'.");
         if (OptOutList.FindChange(node, study) is { } change)
             report.Warn(check, change);
+        if (UnidentifiedSnapshot.Find(node, study, () => node.Settings.Datasets) is { } unidentified)
+            report.Fail(check, unidentified);
     }
 
     private async Task CheckEnvironmentAsync(PythonEnvironment environment)

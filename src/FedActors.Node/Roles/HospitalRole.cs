@@ -6,6 +6,8 @@ using Akka.Pattern;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Results;
 using FedActors.Core.Studies;
+using FedActors.Datasets;
+using FedActors.Datasets.Faults;
 using FedActors.Datasets.Queries;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Agent;
@@ -187,6 +189,7 @@ internal sealed class HospitalRole : INodeRole
             {
                 ListDatasets = ListDatasets,
                 HashOptOuts = OptOuts.ReadHash,
+                LacksPatientIds = LacksPatientIds,
                 Trial = new RequestCostCheck(_options.Analyses, ThreadClock.Limit),
                 OnAdmitted = jobs => customAnalyses.AddPlans(_options.Analyses, jobs),
                 OnEnded = () => StudyEnded?.Invoke(),
@@ -344,13 +347,28 @@ internal sealed class HospitalRole : INodeRole
     private ImmutableArray<OfferedDataset> ListDatasets()
     {
         var offered = ImmutableArray.CreateBuilder<OfferedDataset>();
-        foreach (var dataset in TryRead(() => Started.ReadAgain().Settings)?.Datasets ?? _hospital.Datasets)
+        foreach (var dataset in ReadDatasets().Where(dataset => !IsStillUnidentified(dataset)))
         {
             if (TryRead(dataset.ReadDictionary) is { } dictionary)
                 offered.Add(new OfferedDataset(dataset.Name, dictionary.Entries));
         }
         return offered.ToImmutable();
     }
+
+    private ImmutableArray<DatasetOptions> ReadDatasets() =>
+        TryRead(() => Started.ReadAgain().Settings)?.Datasets ?? _hospital.Datasets;
+
+    // This depends only on the query's columns, so the list of datasets says nothing about a patient.
+    private bool IsStillUnidentified(DatasetOptions dataset) =>
+        !dataset.Source.HasOneRowPerPatient && FailedAtStart(dataset, DataFaults.PatientsUnidentified);
+
+    // A declaration counts for nothing if the rows contradict it.
+    private bool LacksPatientIds(StudyEntry study) => UnidentifiedSnapshot.Find(Started, study,
+        () => ReadDatasets().Where(dataset => !FailedAtStart(dataset, DataFaults.PatientIdRepeats))) is not null;
+
+    private bool FailedAtStart(DatasetOptions dataset, FaultNumber number) =>
+        _hospital.Datasets.Any(first => first.Name == dataset.Name && first.Source.Query == dataset.Source.Query)
+        && Datasets.Any(check => check.Name == dataset.Name && check.Faults.Any(fault => fault.Number == number));
 
     private T? TryRead<T>(Func<T?> read) where T : class
     {

@@ -37,6 +37,9 @@ public interface ISectionReader
 
     double Number(string key, double minimum, double maximum, double? otherwise = null);
 
+    /// <summary>A setting that is on or off.</summary>
+    bool Switch(string key, bool? otherwise = null);
+
     TimeSpan Duration(string key, TimeSpan minimum, TimeSpan maximum, TimeSpan? otherwise = null);
 
     /// <summary>A number of bytes, written as 500M or 16G. The units are powers of 1024.</summary>

@@ -6,6 +6,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
+using FedActors.Datasets;
 using FedActors.Datasets.Queries;
 using FedActors.Learning.Export;
 using FedActors.Learning.Training;
@@ -53,6 +54,7 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
             : SplitCohort(columns.Table, job, run.Limits.HeldOut, source);
 
         var cohort = SelectCohort(dataset, run);
+        PrivacyUnit.RequireInSimulation(cohort, dataset.Table, source, columns.HiddenPatientId);
         if (!file.RunsScript && AnalysisCatalog.BuiltIn.FindListed(job) is not null)
             NoteHospitalSpecificValues(cohort, run.Limits.Columns.RemoveAll(StudyPlan.IsHospital));
         return new OpenedJob(file, run, source, cohort, [.. _notes])
@@ -68,6 +70,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var faults = file.Faults.ToList();
         var source = options.Frame?.ToSource()
             ?? file.ReadPatients(faults, options.DataDirectory) with { MayQuote = true };
+        if (options.Frame is not null && file.DeclaresOneRowPerPatient(faults))
+            source = source with { HasOneRowPerPatient = true };
         return faults.Count == 0 ? source : throw new FaultException(faults);
     }
 

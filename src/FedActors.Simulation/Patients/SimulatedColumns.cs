@@ -81,6 +81,10 @@ internal sealed class SimulatedColumns
     /// <summary>All columns and variables that the job could use.</summary>
     public DataDictionary Declared => WithDictionary().Columns;
 
+    /// <summary>An input whose values suggest that it identifies patients; null if <see cref="ChooseDictionary"/> has
+    /// found none.</summary>
+    public string? HiddenPatientId { get; private set; }
+
     private bool IsDrafted => _job.Dictionary.IsEmpty;
 
     /// <summary>The dictionary that the job runs with. A draft has only the columns that the job can use.</summary>
@@ -242,7 +246,12 @@ internal sealed class SimulatedColumns
         var rowsByHospital = trained.ConvertAll(records => records.Rows);
         var firstRowsByHospital = trained.ConvertAll(records => records.FirstRows);
         var reasons = columns.AsParallel().AsOrdered().Select(column => KeyValuePair.Create(column, Explain(column)!));
-        return [.. reasons.Where(reason => reason.Value is not null)];
+        var suspicious = reasons.Where(reason => reason.Value is not null).ToList();
+        if (!cohort.HasPatientIds)
+            HiddenPatientId = suspicious.Select(reason => reason.Key)
+                .FirstOrDefault(column => HospitalChecks.FindHiddenPatientId(column, cohort.Table, rows) is not null)
+                ?.Name;
+        return suspicious;
 
         string? Explain(Column column)
         {

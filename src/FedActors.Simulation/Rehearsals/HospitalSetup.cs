@@ -55,6 +55,7 @@ internal sealed class HospitalSetup(RehearsedJob job, RehearsedHospital hospital
             [job.Dataset] = new JsonObject
             {
                 ["query"] = $"SELECT * FROM '{TableName}'",
+                [PatientSource.OneRowPerPatientKey] = !job.Opened.Dataset.HasPatientIds,
                 ["dictionary"] = DictionaryFile.DefaultName,
                 ["memory"] = source.MemoryMegabytes,
             },

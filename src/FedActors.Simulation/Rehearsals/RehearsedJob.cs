@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
 using FedActors.Core.Settings;
+using FedActors.Datasets;
 using FedActors.Hospital.Policy;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Learning.Training;
@@ -71,6 +72,8 @@ public sealed class RehearsedJob
                     + $"Then send this job to that hub with "
                     + $"'fedactors job run --study {RehearsedStudy.DefaultName}'."));
         var opened = OpenedJob.Open(file, options, cancellationToken);
+        // The nodes get all rows, including those that the job does not select.
+        PrivacyUnit.RequireInSimulation(opened.Dataset, opened.Dataset.Table, opened.Source);
         var job = new RehearsedJob(opened, opened.Trains ? SimulatedJob.Prepare(opened, options) : null);
         if (job.EstimateMemory().Check(freeBytes, opened.Source.Where) is { } tooLarge)
             throw new FaultException(tooLarge);

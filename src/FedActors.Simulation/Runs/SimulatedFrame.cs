@@ -74,7 +74,8 @@ public static class SimulatedFrame
     private static bool HasDataSettings(JobSource source)
     {
         var keys = HoconWriter.Flatten(source.ListKeys()).Select(setting => setting.Key);
-        return keys.Any(key => key.Split('.') is ["data"] or ["data", not "draft", ..]);
+        return keys.Any(key =>
+            key.Split('.') is ["data"] or ["data", not ("draft" or PatientSource.OneRowPerPatientKey), ..]);
     }
 
     private static string ChooseName(JobSource source, StudyPlan study, DataFrame frame)

@@ -158,23 +158,12 @@ public sealed class SimulationRun
             var finished = await federation.RunAsync(Follow, cancellationToken);
             foreach (var warning in _scriptWarnings.Distinct())
                 finished = finished with { Result = finished.Result.Warn(TrainingFaults.ScriptRemembers, warning) };
-            return finished with { Result = WarnOfSharedImages(WarnOfSharedIds(finished.Result)) };
+            return finished with { Result = WarnOfSharedImages(finished.Result) };
         }
         finally
         {
             UntrustedFiles.DeleteFolder(scratch.FullName);
         }
-    }
-
-    // No sum can find these columns, because a job need not read them. A real node tells its own operator.
-    private JobResult WarnOfSharedIds(JobResult result)
-    {
-        foreach (var column in HospitalChecks.ListSharedIds(_job.Cohort, _job.Opened.Dataset.Table))
-        {
-            var text = HospitalChecks.DescribeSharedId(column, isFrame: _options.Frame is not null);
-            result = result.Warn(CheckFaults.IdentifierShared, text, column);
-        }
-        return result;
     }
 
     // With differential privacy, no sum reports shared images. The user of a simulation holds all the data, though.

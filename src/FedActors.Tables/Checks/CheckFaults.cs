@@ -21,9 +21,9 @@ public static class CheckFaults
     /// marks the finding as checked, and later jobs report that instead of this warning.</remedy>
     public static readonly FaultNumber HospitalDiffers = new(4108, ExitCode.Done);
 
-    /// <summary>Rows that this result counts as different patients share the same image or the same value in a column
-    /// such as <c>patient_id</c>. If they belong to one person, that person may be in both the training and test sets,
-    /// standard errors are too small, and epsilon covers only part of their data.</summary>
+    /// <summary>Rows that this result counts as different patients share the same image. If they belong to one person,
+    /// that person may be in both the training and test sets, standard errors are too small, and epsilon covers only
+    /// part of their data.</summary>
     /// <remedy>Give all of a person's rows the same value in the <c>patient</c> column, and remove accidental
     /// duplicates. In a Python or R simulation, specify the column with <c>patient="patient_id"</c>.</remedy>
     public static readonly FaultNumber IdentifierShared = new(4109, ExitCode.Done);

@@ -30,7 +30,8 @@ public static class StudyColumns
             return new Fault(
                 JobFaults.DatasetUnavailable,
                 UntrustedText.Sanitize($"The hospital offers no dataset '{study.Dataset}'."),
-                "study.dataset", "'fedactors datasets list' shows the datasets.");
+                "study.dataset", "'fedactors datasets list' shows the datasets. If one is missing, ask the hospital's "
+                    + "operator to run 'fedactors doctor'.");
         try
         {
             budget.Run(() => Require(study, new DataDictionary(offered.Columns)));

@@ -40,31 +40,32 @@ public static partial class HospitalChecks
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PatientIdNamePattern();
 
-    [GeneratedRegex("pat|ptid|paciente|person|subj|participant|proband|mrn", RegexOptions.IgnoreCase)]
+    [GeneratedRegex("pat|ptid|paciente|person|subj|participant|proband|mrn|pid|ssn|nhs|nhc", RegexOptions.IgnoreCase)]
     private static partial Regex PersonNamePattern();
 
     /// <summary>Whether a column with this name usually tells whose row it is.</summary>
     public static bool IsPatientIdName(string column) => PatientIdNamePattern().IsMatch(column);
 
-    /// <summary>The columns that are named like a patient's id, and in which different patients share a value.
-    /// </summary>
+    /// <summary>The columns that are named like a patient's id, and repeat a value although the cohort has no
+    /// column patient.</summary>
     /// <param name="table">Has the cohort's rows, and also the columns that no job reads.</param>
-    public static IEnumerable<string> ListSharedIds(Cohort cohort, Table table) =>
+    /// <param name="suspect">A column that counts whatever its name.</param>
+    public static IEnumerable<string> ListSharedIds(Cohort cohort, Table table, string? suspect = null) =>
         from column in table.Columns
-        where IsPatientIdName(column.Name) && IsShared(column, cohort)
+        where !cohort.HasPatientIds && (IsPatientIdName(column.Name) || column.Name == suspect)
+        where IsShared(column, cohort)
         select column.Name;
 
-    /// <summary>The warning for one of <see cref="ListSharedIds"/>, with its remedy.</summary>
-    /// <param name="isFrame">Whether the rows come from a data frame instead of a query.</param>
-    public static string DescribeSharedId(string column, bool isFrame)
-    {
-        var remedy = isFrame
-            ? $"make it the column 'patient' (in Python and R, pass patient=\"{column}\" to the simulation)"
-            : $"write {Sql.Name(column)} AS patient in the query";
-        return $"Rows with the same '{column}' count as different patients. One person can then be in both the "
-            + "training set and the test set, standard errors are too small, and epsilon covers only part of their "
-            + $"data. If the column identifies a person, {remedy}. Otherwise, leave it out or rename it.";
-    }
+    /// <summary>The columns that clearly identify a person, and in which different patients of one hospital share a
+    /// value. Two people can have the same name, and two hospitals can use the same number.</summary>
+    /// <param name="table">Has the cohort's rows, and also the columns that no job reads.</param>
+    public static IEnumerable<string> ListSplitPeople(Cohort cohort, Table table) =>
+        from column in table.Columns
+        where IsPatientIdName(column.Name) && PersonNamePattern().IsMatch(column.Name)
+        where !column.Name.EndsWith("name", StringComparison.OrdinalIgnoreCase)
+        where cohort.Hospitals.Any(own =>
+            HasSharedValue(column, PatientRecords.All([own.Train, own.Validation, own.Test]), MinPeople))
+        select column.Name;
 
     /// <summary>Why a column seems to tell which rows are of one patient. Null if it does not.</summary>
     /// <param name="table">Without a column that the query calls patient.</param>
@@ -96,14 +97,8 @@ public static partial class HospitalChecks
     {
         // A column such as study_id or case_id may also number a few trials, or the cases of each patient.
         var namesPerson = PersonNamePattern().IsMatch(column.Name);
-        if (!cohort.HasPatientIds)
-        {
-            var records = PatientRecords.All(cohort.AssignedRecords.Append(cohort.UnassignedRecords));
-            return HasSharedValue(column, records, namesPerson ? MinPeople : MinRows);
-        }
-        // The column patient may have been built from the hospital and this column.
-        var hospitals = cohort.Hospitals.Select(own => PatientRecords.All([own.Train, own.Validation, own.Test]));
-        return namesPerson && hospitals.Any(records => HasSharedValue(column, records, MinPeople));
+        var records = PatientRecords.All(cohort.AssignedRecords.Append(cohort.UnassignedRecords));
+        return HasSharedValue(column, records, namesPerson ? MinPeople : MinRows);
     }
 
     private static bool HasSharedValue(Column column, PatientRecords records, int minValues)

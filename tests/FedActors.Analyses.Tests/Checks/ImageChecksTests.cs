@@ -168,6 +168,7 @@ public sealed class ImageChecksTests : IDisposable
         var rows = new DatasetRows(
             table with { Columns = table.Columns[1..] }, new PatientSource("FROM ward", "node.conf"), dictionary);
         var store = new SnapshotStore(new SnapshotFolder(_folder, _ => { }));
+        rows = PaperStudy.DeclarePatients(rows);
         using var draft = store.Write(Snapshot.Take(PaperStudy.Plan("ward"), rows, new byte[KeyedHoldout.KeyBytes]));
         draft.Publish();
         var options = new RunnerOptions([], Path.Combine(_folder, "work"), _ => { });

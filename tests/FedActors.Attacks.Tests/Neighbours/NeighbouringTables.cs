@@ -171,7 +171,7 @@ internal sealed class NeighbouringTables
             columns.Add(new Column("patient", [.. rows.Select(row => ids.IndexOf(row.Id))], ids));
         }
         var dataset = new DatasetRows(new Table([.. columns], rows.Count), _source, _dictionary);
-        return Snapshot.Take(PaperStudy.Plan("ward"), dataset, _holdoutKey);
+        return Snapshot.Take(PaperStudy.Plan("ward"), PaperStudy.DeclarePatients(dataset), _holdoutKey);
     }
 
     private static Column CreateColumn(DeclaredColumn declared, List<Row> rows)

@@ -32,6 +32,9 @@ internal static class ReferenceTexts
         #   #   patient    rows with the same value are one person. Left out: each row is one.
         #   #   held_out   true: the patient only tests models. Left out: a fifth of each hospital, by a keyed hash.
         #   query = "SELECT *, ward AS hospital FROM 'patients.csv'"
+        #   # Declares that each row is a different person. Without this or the column patient, a simulation stops if
+        #   # another column looks like a repeating ID.
+        #   one-row-per-patient = true
         #   # The expected SHA-256 of files.
         #   sha256 { "patients.csv" = "..." }
         #   # Texts for the report: its title, what label 1 means, what a row is, where the data come from.

@@ -151,7 +151,7 @@ public sealed class HospitalPatientsTests
               role = hospital
               hospital {
                 {{section}}
-                datasets.ward { query = "{{query}}", dictionary { systolic.type = number } }
+                datasets.ward { query = "{{query}}", one-row-per-patient = true, dictionary { systolic.type = number } }
               }
             }
             """);

@@ -37,8 +37,9 @@ public sealed class DatasetTests : IDisposable
             node {
               role = hospital, data = state, hospital.environments.default.python = python3
               hospital.datasets {
-                ward { query = "FROM 'ward.csv'", dictionary = d.conf }
+                ward { query = "FROM 'ward.csv'", one-row-per-patient = true, dictionary = d.conf }
                 other { query = "SELECT range AS age, 'M' AS sex, true AS died FROM range(30)", dictionary = d.conf }
+                other.one-row-per-patient = true
               }
             }
             """);

@@ -98,7 +98,7 @@ public sealed class RoundTripTests : IAsyncDisposable
             hospital {
               maximum-access = trusted
               {{hubSetting}}
-              datasets.ward { query = "FROM 'p.csv'", {{Dictionary}} }
+              datasets.ward { query = "FROM 'p.csv'", one-row-per-patient = true, {{Dictionary}} }
             }
             """);
     }

@@ -259,6 +259,7 @@ public sealed class SeveralJobsTests
     {
         var rows =
             _disk.Query($"SELECT range AS age FROM range({(plan.Context.Settings.Dataset == "small" ? 20 : 50)})");
+        rows = rows with { HasOneRowPerPatient = true };
         var study = MadeUpStudy.Plan(MadeUpStudy.NameHospitals(3));
         using var draft = Snapshots.Write(Snapshot.Take(study, DatasetRows.Read(rows, Dictionary), new byte[32]));
         draft.Publish();

@@ -59,7 +59,9 @@ public sealed class HospitalChecksTests
     [TestCase("age", 90, false)]
     public void An_id_that_several_patients_share_is_found(string name, int values, bool isFound)
     {
-        var found = ListSharedIds(new Column(name, [.. All.Select(i => i % values)]));
+        var cohort = CreateCohort(new Column(name, [.. All.Select(i => i % values)]));
+
+        var found = HospitalChecks.ListSharedIds(cohort, cohort.Table);
 
         Assert.That(found, isFound ? Is.EqualTo([name]) : Is.Empty);
     }
@@ -71,9 +73,11 @@ public sealed class HospitalChecksTests
     public void Beside_the_column_patient_an_id_counts_only_if_patients_of_one_hospital_share_it(
         int rowsPerId, int ids, bool isFound)
     {
-        var found = ListSharedIds(
+        var cohort = CreateCohort(
             new Column("subject_id", [.. All.Select(i => i / rowsPerId % ids)]),
             MadeUpColumns.Words("patient", All.Select(i => $"p{i / 2}")));
+
+        var found = HospitalChecks.ListSplitPeople(cohort, cohort.Table);
 
         Assert.That(found, isFound ? Is.EqualTo(["subject_id"]) : Is.Empty);
     }
@@ -91,11 +95,10 @@ public sealed class HospitalChecksTests
         Assert.That(advice, says is null ? Is.Null : Does.Contain(says).And.Contain("CASE \"stage\""));
     }
 
-    private static List<string> ListSharedIds(params Column[] columns)
+    private static Cohort CreateCohort(params Column[] columns)
     {
         var hospital = MadeUpColumns.Words("hospital", All.Select(i => i < 100 ? "ulm" : "bern"));
-        var cohort = Cohort.Of(new Table([hospital, .. columns], Rows), only: null, new KeyedHoldout([0]), where: "");
-        return [.. HospitalChecks.ListSharedIds(cohort, cohort.Table)];
+        return Cohort.Of(new Table([hospital, .. columns], Rows), only: null, new KeyedHoldout([0]), where: "");
     }
 
     // Each patient has four consecutive rows.

@@ -18,7 +18,7 @@ public sealed class ReleaseCommandsTests : IDisposable
         File.WriteAllText(Config, """
             node {
               role = hospital
-              hospital.datasets.stroke { query = "SELECT 70 AS age", dictionary = "dictionary.conf" }
+              hospital.datasets.stroke { query = "SELECT 1 AS patient, 70 AS age", dictionary = "dictionary.conf" }
             }
             """);
         File.WriteAllText(Path.Combine(_folder, "dictionary.conf"),
