@@ -57,6 +57,21 @@ class SimulationTests(unittest.TestCase):
             self.study.table_one(["sick"], epsilon=8, privacy={"mode": "off"})
         self.assertEqual(refused.exception.code, "FA-1008")
 
+    def test_a_repeating_id_stops_a_job_until_the_simulation_says_who_the_patients_are(self) -> None:
+        # Each centre numbers its patients from 0.
+        frame = self.frame.assign(subject_id=np.arange(80) // 3)
+        undeclared = fa.simulation(frame, "centre", out=self.folder)
+        declared = fa.simulation(frame, "centre", one_row_per_patient=True, out=self.folder / "declared")
+
+        with self.assertRaises(fa.JobError) as refused:
+            undeclared.table_one(["sick"])
+        by_argument = declared.table_one(["sick"])
+        by_key = undeclared.table_one(["sick"], data={"one_row_per_patient": True})
+
+        self.assertEqual(refused.exception.code, "FA-2042")
+        self.assertEqual(by_argument.json["patients"]["used"], 80)
+        self.assertEqual(by_key.name, by_argument.name)
+
     def test_a_further_argument_never_replaces_the_formula(self) -> None:
         with self.assertRaisesRegex(TypeError, "given twice"):
             self.study.train("sick ~ arm", formula="sick ~ 1")

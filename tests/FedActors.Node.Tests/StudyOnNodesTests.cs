@@ -15,6 +15,27 @@ namespace FedActors.Node.Tests;
 public sealed class StudyOnNodesTests : StudyFixture
 {
     [Test]
+    public async Task A_dataset_is_offered_and_approved_only_once_it_says_who_its_patients_are()
+    {
+        const string Undeclared = """
+            datasets.visits { query = "SELECT x FROM 'p.csv'", dictionary.x.type = number }
+            """;
+        await StartAsync(Undeclared);
+        Assert.That(ListDatasets(), Is.EqualTo(["ward"]));
+        Propose("table", "analysis = describe");
+
+        File.AppendAllText(NodeOf("paris"), """
+            node.hospital.datasets { visits.one-row-per-patient = true, ward.one-row-per-patient = false }
+            """);
+
+        Assert.That(Run(null, $"study approve trial --config {NodeOf("paris")}"), Is.EqualTo("4 FA-2042"));
+        Assert.That(ListDatasets, Is.EquivalentTo(["visits", "ward"]).After(60_000, 50));
+
+        string[] ListDatasets() =>
+            [.. Research("datasets list")["datasets"]!.AsArray().Select(dataset => $"{dataset!["name"]}")];
+    }
+
+    [Test]
     public async Task A_job_waits_for_all_officers_and_only_the_people_of_its_study_get_the_result()
     {
         var sam = Office.Enrol(Role.Researcher, "sam");

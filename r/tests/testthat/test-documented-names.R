@@ -3,7 +3,8 @@ functions <- list(
   fa_amend = c("plan", "reason"), fa_approvals = "study", fa_coxph = c("formula", "study"), fa_datasets = character(),
   fa_dictionary = "dataset", fa_dossier = c("plan", "file"), fa_glm = c("formula", "family", "study"),
   fa_mock = c("dictionary", "patients", "hospitals"), fa_propose = c("plan", "identity", "out"), fa_report = "study",
-  fa_run = c("job", "study"), fa_simulation = c("data", "hospital", "patient", "dictionary", "variables", "out"),
+  fa_run = c("job", "study"), fa_simulation = c("data", "hospital", "patient", "dictionary", "variables", "out",
+                                                "one_row_per_patient"),
   fa_study = c("name", "identity"), fa_survfit = c("formula", "study", "times"), fa_table_one = c("inputs", "study"),
   fa_train = c("target", "model", "study"), fa_unlock = "passphrase", fa_validate = c("model", "study"),
   fa_verify = c("x", "fingerprint")

@@ -151,3 +151,11 @@ test_that("an epsilon alone turns on differential privacy", {
   expect_error(fa_table_one(~ age | died, study, by = "sex"), "given twice")
   expect_error(fa_table_one("died", study, epsilon = 8, privacy = list(mode = "off")), "FA-1008")
 })
+
+test_that("a repeating id stops a job until the simulation says who the patients are", {
+  numbered <- transform(data, id = (seq_len(n) - 1) %/% 3)
+  fit <- function(...) fa_glm(age ~ smoker, study = fa_simulation(numbered, "centre", out = tempfile(), ...))
+
+  expect_error(fit(), "FA-2042")
+  expect_equal(nobs(fit(one_row_per_patient = TRUE)), n)
+})

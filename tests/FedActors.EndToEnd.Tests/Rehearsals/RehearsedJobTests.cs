@@ -56,6 +56,33 @@ public sealed class RehearsedJobTests
         Assert.That((column.Name, column.Values[0]), Is.EqualTo((name, name)));
     }
 
+    [TestCase("")]
+    [TestCase("where = \"days == 1\"")]
+    public void A_repeating_id_stops_a_rehearsal_even_in_rows_that_the_job_does_not_select(string keys)
+    {
+        using var job = new MadeUpJob($"""
+            inputs = [age], {keys}
+            data.query = "SELECT * EXCLUDE (patient), patient AS patient_id FROM 'patients.csv'"
+            """);
+
+        var refusal = Assert.Throws<FaultException>(
+            () => RehearsedJob.Load(job.Options, long.MaxValue, CancellationToken.None));
+
+        Assert.That(refusal!.Faults[0].Number, Is.EqualTo(DataFaults.PatientsUnidentified));
+    }
+
+    [Test]
+    public void Declaring_one_row_per_patient_does_not_change_the_job_that_the_hub_gets()
+    {
+        const string Keys = "inputs = [age], data.query = \"SELECT hospital, age, sick FROM 'patients.csv'\"";
+        using var plain = new MadeUpJob(Keys);
+        using var declared = new MadeUpJob($"{Keys}, data.one-row-per-patient = true");
+
+        Assert.That(
+            ReadAtHub(declared.Options).Context.Compile().Hash,
+            Is.EqualTo(ReadAtHub(plain.Options).Context.Compile().Hash));
+    }
+
     [Test]
     public void A_hospital_gets_only_its_own_rows_with_the_holdout_of_the_simulation()
     {
