@@ -66,7 +66,7 @@ class SimulationTests(unittest.TestCase):
         with self.assertRaises(fa.JobError) as refused:
             undeclared.table_one(["sick"])
         by_argument = declared.table_one(["sick"])
-        by_key = undeclared.table_one(["sick"], data={"one_row_per_patient": True})
+        by_key = undeclared.table_one(["sick"], data={"one-row-per-patient": True})
 
         self.assertEqual(refused.exception.code, "FA-2042")
         self.assertEqual(by_argument.json["patients"]["used"], 80)
