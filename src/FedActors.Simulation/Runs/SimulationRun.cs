@@ -14,7 +14,6 @@ using FedActors.Runners.Processes;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
 using FedActors.Tables.Checks;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Simulation.Runs;
 
