@@ -13,6 +13,8 @@ namespace FedActors.Node.Tests.Scheduling;
 /// <summary>Six hospitals belong to the federation, and rome is away.</summary>
 public sealed class WaitingJobTests : VirtualTimeTest
 {
+    private const string WithoutAll = "participation.minimum = 4";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
     private static readonly HospitalId Rome = new("rome");
 
@@ -73,7 +75,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         _answer = (hospital, approval) => hospital == _members[0] ? null : approval;
 
-        await SubmitAsync("small");
+        await SubmitAsync("small", WithoutAll);
 
         for (var look = 0; look < 8; look++)
             await LookAsync();
@@ -84,7 +86,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     public async Task A_job_waits_for_officers_longer_than_for_absent_hospitals()
     {
         _answer = (_, approval) => approval with { Verdict = Verdict.Pending, Reason = "It waits for the officer." };
-        await SubmitAsync("small");
+        await SubmitAsync("small", WithoutAll);
 
         Advance(TimeSpan.FromHours(1));
         Receive();
@@ -103,7 +105,7 @@ public sealed class WaitingJobTests : VirtualTimeTest
     {
         var first = await SubmitAsync("first", "participation.require = [rome]");
         Assert.That(first.Notice, Does.Contain("including rome").And.Contain("rome (offline)"));
-        await SubmitAsync("second");
+        await SubmitAsync("second", WithoutAll);
 
         await BeginsAsync("second");
         Assert.That(Jobs()[0].Stage, Is.EqualTo(JobStage.Waiting));
