@@ -9,7 +9,6 @@ using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Monitoring;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Settings;
 using FedActors.Protocol.Studies;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;

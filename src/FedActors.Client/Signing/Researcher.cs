@@ -123,8 +123,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     {
         progress.Detail(submitted.New
             ? $"Submitted job {submitted.Job}."
-            : $"Job {submitted.Job} was submitted earlier, and a job runs only once. To run it again, give it another "
-                + "name.");
+            : $"Job {submitted.Job} was submitted earlier, so this command follows that run. A job runs only once.");
         return AwaitEndAsync(submitted.Job, cancellationToken);
     }
 

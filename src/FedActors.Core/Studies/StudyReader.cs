@@ -82,7 +82,11 @@ public sealed class StudyReader(AnalysisFactory analyses)
                 $"{where}: job.minimum-count",
                 "Remove the key from the job. To change the study's number, run 'fedactors study amend'.");
         if (job.HasNoise && study.Budget is null)
-            return CreateExcessFault("The job adds noise, but its study has no privacy budget.", where, "privacy");
+            return CreateExcessFault("The job adds noise, but its study has no privacy budget.", where, "privacy") with
+            {
+                Fix = "Add a budget to the study, such as privacy { epsilon = 2, delta = 1e-6 }. If you have already "
+                    + "proposed the study, then run 'fedactors study amend'.",
+            };
         if (settings.Variables.FirstOrDefault(expression => expression.Contradicts(study.Variables)) is { } variable)
             return CreateExcessFault(
                 $"The study defines the variable '{variable.Name}' differently.", where, "variables");

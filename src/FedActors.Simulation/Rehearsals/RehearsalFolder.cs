@@ -1,4 +1,5 @@
 using FedActors.Client.Results;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
 using FedActors.Simulation.Patients;
@@ -46,6 +47,8 @@ public static class RehearsalFolder
                 else
                     File.Delete(entry);
             }
+            // Each node gets a copy of its patients.
+            PrivateFile.EnsureFolder(Path.Combine(path, Nodes));
         });
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.Versioning;
 using FedActors.Client.Faults;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Settings;
@@ -146,6 +147,18 @@ public sealed class RehearsedJobTests
         Assert.That(Refusal(() => RehearsalFolder.Open(job.Out)).Number,
             Is.EqualTo(ClientFaults.OutputHoldsAnotherJob));
         Assert.That(Directory.GetFiles(job.Out, "*", SearchOption.AllDirectories), Is.EqualTo([file]));
+    }
+
+    [Test]
+    [Platform("Linux")]
+    [SupportedOSPlatform("linux")]
+    public void Other_accounts_cannot_reach_the_patients_of_a_rehearsal()
+    {
+        using var job = new MadeUpJob();
+        using var folder = RehearsalFolder.Open(job.Out);
+
+        Assert.That(File.GetUnixFileMode(job.PathOf("out", RehearsalFolder.Nodes)),
+            Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
     }
 
     [Test]

@@ -158,12 +158,14 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             review.Plan.Ends,
             WaitingJobs = ListWaitingJobs(review),
             WaitingResults = review.HeldJobs.Select(job => job.Signed.Terms.Name).ToList(),
+            WaitsForRenewal = review.OptOutFault is not null,
         }).ToList();
         var rows = documents.Select(document => (string[])
             [document.Study, document.Verdict, document.Access, document.Author, PageSection.Clean(document.Dataset),
                 document.Snapshot,
                 Invariant($"{document.Ends:yyyy-MM-dd}"),
-                string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult)))]);
+                string.Join(", ", document.WaitingJobs.Concat(document.WaitingResults.Select(NameResult))
+                    .Concat(document.WaitsForRenewal ? ["the opt-outs"] : []))]);
         terminal.WriteResult(isJson, new { Studies = documents }, studies.IsEmpty
             ? "No studies have arrived. Studies arrive only while the node is running and connected to the hub."
             : TerminalTable.Of(
