@@ -104,7 +104,7 @@ public sealed class UnidentifiedSnapshotTests
     private static void Renew(string file) => new DataOfficer(HospitalNode.Read(file), "officer", TimeProvider.System)
         .Decisions.Renew("study", acceptsDifference: true);
 
-    private static Task AwaitEndAsync(NodeHost hub) =>
+    private static Task<SchedulerProtocol.Ended> AwaitEndAsync(NodeHost hub) =>
         hub.Scheduler.Ask<SchedulerProtocol.Ended>(new SchedulerProtocol.WhenEnded(), Timeout);
 
     private static void WriteRows(SmallFederation federation, string hospital, string header)
