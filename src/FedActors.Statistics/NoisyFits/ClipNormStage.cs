@@ -19,6 +19,13 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     // A bin counts if it is this many times as large as its noise.
     private const double MinSignalToNoise = 3.5;
 
+    // One of the many empty bins can pass that limit by chance. So a bin beyond a gap needs a clearer signal.
+    private const double MinSignalBeyondGap = 5.5;
+    private const int MaxGap = 2;
+
+    // The histogram cannot show the few patients in a long tail, so the limit of their scores is this much higher.
+    private const double LongTailFactor = 2;
+
     // So many rows lie beyond the outer and the inner quantile, as multiples of the noise of a bin.
     private const double OuterRows = 4, InnerRows = 16;
 
@@ -44,8 +51,7 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         var located = state.Find<ColumnLocationScales>()!;
         var nullModelCounts = located.Census;
         double[] counts = [.. sum.Totals];
-        var min = Math.Min(MinSignalToNoise * sum.Noise, counts.Max());
-        int[] clear = [.. Enumerable.Range(0, Bins).Where(bin => counts[bin] >= min)];
+        var clear = ListClearBins(counts, sum.Noise);
 
         var ofTail = ToScoreNorm(nullModelCounts, ExtrapolateTail(counts, clear[^1], sum.Noise));
         var needed = Math.Max(ofTail, state.Find<Whitening>()!.GetMinimumClipNorm(nullModelCounts));
@@ -55,10 +61,27 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
             deviation * Math.Sqrt(ScoreNoise * nullModelCounts.Patients * FinalNewtonSteps.Shares.Score) / noise;
         var score = RowClipNorms.Widen(needed, cheap);
         var room = RowClipNorms.ChooseHeadroom(model.Size, nullModelCounts.Patients, noise, InformationNoise);
-        return state.With(new RowClipNorms(score, room, Meat: needed * score));
+        var factor = model.HasLongTail(state) ? LongTailFactor : 1;
+        return state.With(new RowClipNorms(factor * score, room, Meat: needed * score));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    /// <summary>The bins that hold rows and not only noise, in ascending order. There is at least one.</summary>
+    internal static int[] ListClearBins(double[] counts, double noise)
+    {
+        var last = ListAbove(MinSignalBeyondGap)[^1];
+        var clear = ListAbove(MinSignalToNoise);
+        foreach (var bin in clear)
+            last = bin > last && bin - last <= MaxGap ? bin : last;
+        return Array.FindAll(clear, bin => bin <= last);
+
+        int[] ListAbove(double signalToNoise)
+        {
+            var min = Math.Min(signalToNoise * noise, counts.Max());
+            return [.. Enumerable.Range(0, counts.Length).Where(bin => counts[bin] >= min)];
+        }
+    }
 
     // Gives a place in the histogram. Beyond the neighbour of the last clear bin, there is only noise.
     private static double ExtrapolateTail(double[] counts, int lastClear, double noise)

@@ -26,6 +26,9 @@ internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, Value
     /// <summary>The range of the offset; null if there is none.</summary>
     public ValueRange? Offset { get; init; }
 
+    /// <summary>Whether the noisy histograms suggest that an input has a long tail.</summary>
+    public required Func<AnalysisState, bool> HasLongTail { get; init; }
+
     public int Size => Family.Intercepts + Columns.Length;
 
     /// <summary>The parameters of the indicators.</summary>

@@ -1,6 +1,6 @@
 //  The warning about long tails in a regression with differential privacy
-//      Clipping gives extreme patients less weight. So the slope of a number with a long tail can differ by a third
-//      from the ordinary one. A cap in the formula gives a model on which both fits agree.
+//      Clipping gives extreme patients less weight. So the slope of a number with a long tail can differ from the
+//      ordinary one, even with the wider limit of ClipNormStage. A cap gives a model on which both fits agree.
 //  Sign:     the declared range reaches over five times as far above the number's centre as below it.
 //  Privacy:  centres and scales are those of the noisy histograms, so the warning costs no epsilon.
 
@@ -24,6 +24,9 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
     // A cap lies this many scales above the centre. Rounding moves it by at most half a scale.
     private const double CapInScales = 4;
 
+    /// <summary>Whether an input has the sign, once the columns are measured.</summary>
+    public bool IsInInputs(AnalysisState state) => CapTerms(state.Find<ColumnLocationScales>()!.Scales).Count > 0;
+
     /// <summary>The result with one warning for all such numbers, if there are any.</summary>
     public JobResult Warn(AnalysisState state, JobResult result)
     {
@@ -39,8 +42,8 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
         var capped = AddCaps(ExpressionText.Parse(model.Formula.Binder.Source.Text), caps);
         return result.Warn(NoiseFaults.LongTail,
             $"Most values of {TruncatedList.Quote([.. caps.Keys])} are at the low end of the declared range, which is "
-            + "a sign of a long tail. Clipping can then shift a slope by a third, and its confidence interval does not "
-            + $"show that. If no patient has high values, declare a lower maximum. Otherwise write: {capped}",
+            + "a sign of a long tail. A long-tailed input widens the intervals, and a few extreme patients can still "
+            + $"shift a slope. If no patient has high values, declare a lower maximum. Otherwise write: {capped}",
             caps.Keys);
     }
 

@@ -59,6 +59,7 @@ internal sealed class NoisyRegression
         _noisy = new NoisyModel(cohort, likelihood, [.. _slopes.Columns.Select(FindRange)])
         {
             Offset = Formula.Offsets.IsEmpty ? null : SumRanges(Formula.Offsets),
+            HasLongTail = new LongTails(Model, _slopes, likelihood).IsInInputs,
         };
     }
 

@@ -26,8 +26,8 @@ public sealed class CohortCoverageTests
     [OneTimeTearDown]
     public void Delete() => Directory.Delete(_folder, recursive: true);
 
-    [TestCase(1, 0.89, 0.7, 2.6)]
-    [TestCase(3, 0.9, 0.9, 1.75)]
+    [TestCase(1, 0.93, 0.7, 3.5)]
+    [TestCase(3, 0.93, 0.9, 2.3)]
     public async Task The_intervals_cover_the_estimates_of_R(double epsilon, double covered, double shown, double width)
     {
         var coverage = await MeasureAsync(Models["tuned"], epsilon, minRows: 0);
@@ -40,14 +40,16 @@ public sealed class CohortCoverageTests
             Assert.That(coverage.WorstBias, Is.AtMost(2));
     }
 
-    [TestCase(1, 0.89)]
-    [TestCase(3, 0.9)]
+    [TestCase(1, 0.93)]
+    [TestCase(3, 0.93)]
     public async Task The_intervals_cover_on_tables_on_which_no_constant_was_chosen(double epsilon, double covered)
     {
         var coverage = await MeasureAsync(Models["further"], epsilon, MinFurtherRows);
 
         Assert.That(coverage.Covered, Is.AtLeast(covered - Slack));
         Assert.That(coverage.ShownIfPromised, Is.AtLeast(0.9 - Slack));
+        if (Resampling.IsFull)
+            Assert.That(coverage.WorstBias, Is.AtMost(1));
     }
 
     // R finds a hazard ratio of 0.99. The weighted fit of version 2.0 found 0.73.

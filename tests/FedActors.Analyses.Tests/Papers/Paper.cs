@@ -16,8 +16,8 @@ internal static class Paper
         string keys, string query = "SELECT * FROM 'ward.csv'", AnalysisCatalog? catalog = null) =>
         RunTextAsync(WriteJob(keys, query), Folder, catalog);
 
-    /// <summary>Runs a differentially private job with seeded noise. Use it for any assertion about an estimate,
-    /// because the noise itself chooses the clipping norm, and in rare runs it chooses a far larger one.</summary>
+    /// <summary>Runs a differentially private job with seeded noise. Use it for any assertion about an estimate.
+    /// </summary>
     public static async Task<JobResult> RunWithSeedAsync(string keys, string query, ulong seed) =>
         (await NoisyRun.Open(WriteJob(keys, query), Folder).RunAsync(seed)).Result;
 
