@@ -33,6 +33,9 @@ internal static class TrainingDiagnostics
             .Add(TraceTraining(job, iterations, tests))
             .Add(ParticipationRow.Table.Write(rows));
         result = WarnOfCountMismatch(result, counted: rounds[0], [.. included.Keys.Order(StringComparer.Ordinal)]);
+        // A job that draws a share of the hospitals expects each to miss most rounds.
+        if (job.Context.Participation.Fraction >= 1)
+            result = CountOnlyParticipants(result, included, iterations.Length);
 
         if (DescribePath(job) is { } path)
             result = result with { Methods = [path, .. result.Methods] };
@@ -87,6 +90,18 @@ internal static class TrainingDiagnostics
         return result.Warn(EvaluationFaults.ClassWithoutDice,
             $"Too few validation patients have {MaskMetrics.NameClasses(missing)}, so the Dice that compares the "
             + "rounds is incomplete. Raise evaluation.validation.");
+    }
+
+    private static JobResult CountOnlyParticipants(JobResult result, Dictionary<string, int> included, int rounds)
+    {
+        var absent = result.Hospitals.RemoveAll(name => 2 * included.GetValueOrDefault(name) >= rounds);
+        if (absent.IsEmpty)
+            return result;
+        var participants = Math.Min(result.CountHospitals(), result.Hospitals.Length - absent.Length);
+        var patients = (result.Patients ?? PatientCounts.Unknown) with { Hospitals = participants };
+        result = result with { Patients = patients };
+        return result.Explain($"{TruncatedList.Of(absent)} missed most training rounds. Such a hospital is not counted "
+            + "as a participant, although its patients may be among those counted or evaluated.");
     }
 
     private static JobResult WarnOfCountMismatch(JobResult result, RoundRecord counted, List<string> trainingHospitals)

@@ -17,6 +17,10 @@ internal static class Headline
     // More groups do not fit into a sentence.
     private const int MaxGroups = 4;
 
+    // The end of a curve rests on few patients. Source: Pocock, Clayton, Altman, Lancet 2002;359:1686.
+    private const double MinShareAtRisk = 0.1;
+    private const int MinAtRisk = 10;
+
     /// <summary>Returns the sentence, or null if the result has no main estimate.</summary>
     public static string? Create(JobResult result)
     {
@@ -26,7 +30,8 @@ internal static class Headline
             return $"{SummariseMetrics(ofMask)} {MaskText.DescribeClasses(ofMask)}";
         if (result.Formula is null)
             return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
-        var summary = new ResultEffects(result).Summarise() ?? SummariseTerms(result) ?? SummariseCurves(result);
+        var summary = new ResultEffects(result).Summarise()
+            ?? (result.Terms.IsEmpty ? SummariseCurves(result) : SummariseTerms(result));
         var outcome = result.FindRole(ResultRoles.Outcome);
         return summary is null ? null : $"{ResultText.Capitalize(outcome)}. {summary}.".TrimStart('.', ' ');
     }
@@ -96,7 +101,7 @@ internal static class Headline
             + $"“{result.Label(leadTerm.Name)}”{condition}";
     }
 
-    // At the last time that all curves of the first cause reach.
+    // At the last time at which every curve of the first cause has enough patients at risk.
     private static string? SummariseCurves(JobResult result)
     {
         var allCurves = GroupCurve.List(result);
@@ -108,13 +113,21 @@ internal static class Headline
                 : $"Log-rank p = {ResultText.FormatPValue(p)}";
         if (curves.Count is 0 or > MaxGroups)
             return test;
-        var last = curves.Min(curve => curve.Points.Length) - 1;
+        var last = curves.Min(curve => curve.Points.TakeWhile(point => HasEnoughAtRisk(curve, point)).Count()) - 1;
+        if (last < 0)
+            return test;
         var percentages =
             curves.Select(curve => $"{ResultText.Percent(curve.Points[last].Share)} ({result.NameParts(curve.Name)})");
         var time = result.NameTime(ResultText.Significant(curves[0].Points[last].Time, 6));
         var measure = curves[0].IsSurvival ? "Survival" : "Cumulative incidence";
         var sentence = $"{measure} at {time}: {string.Join(" vs ", percentages)}";
         return test is null ? sentence : $"{sentence}. {test}";
+    }
+
+    private static bool HasEnoughAtRisk(GroupCurve curve, SurvivalPoint point)
+    {
+        var needed = Math.Max(MinAtRisk, MinShareAtRisk * curve.Points[0].AtRisk.Value);
+        return point.Observed.Value >= needed || point.Remaining.Value >= needed;
     }
 
     private static string? SummariseMetrics(Metrics metrics) => metrics.ListLeading().Select(metric =>

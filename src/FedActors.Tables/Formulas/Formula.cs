@@ -30,6 +30,10 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     /// <summary>Whether the formula has <see cref="RandomIntercept"/>.</summary>
     public required bool HasRandomIntercept { get; init; }
 
+    /// <summary>The name of the first term that can be interpreted alone: a main effect that is no spline, and whose
+    /// columns no other variable reads. It stays if that term is left out. Null if there is none.</summary>
+    public string? Exposure { get; private init; }
+
     /// <summary>Those that the terms have had. A form applies them to what it binds itself.</summary>
     public ModelChanges Changes { get; private init; } = ModelChanges.None;
 
@@ -56,6 +60,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
         return new Formula(binder, response, terms)
         {
             Text = $"{syntax}",
+            Exposure = FindExposure(terms),
             HasIntercept = reader.HasIntercept,
             Offsets = [.. reader.Offsets.DistinctBy(offset => offset.Name)],
             Strata = [.. reader.Strata.DistinctBy(stratum => stratum.Name)],
@@ -127,6 +132,14 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
 
     /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>
     public FaultException Refuse(string what, string fix) => Binder.Source.Refuse(Response, what, fix);
+
+    private static string? FindExposure(ImmutableArray<FormulaTerm> terms)
+    {
+        var readers = terms.SelectMany(term => term.Variables).Distinct().SelectMany(item => item.Value.Columns)
+            .CountBy(column => column).ToDictionary();
+        return terms.FirstOrDefault(term =>
+            term.Variables is [{ Spline: null } only] && only.Value.Columns.All(column => readers[column] == 1))?.Name;
+    }
 
     private string Write()
     {

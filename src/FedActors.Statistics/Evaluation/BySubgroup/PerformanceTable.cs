@@ -110,6 +110,8 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
         var summaryRow = CreateSummaryRow(variable, group);
         if (!HasClasses && group.Outputs is [var risk])
             summaryRow = WithOutputMetrics(summaryRow, risk) with { Events = Small.Round(risk.Sensitivity.Patients) };
+        if (variable != PerformanceRow.All && RestsOnSmallGroup(group))
+            summaryRow = new PerformanceRow(variable, group.Level, Class: "", summaryRow.Patients, summaryRow.Events);
         _rows.Add(summaryRow);
         if (!HasClasses)
             return;
@@ -120,6 +122,11 @@ internal sealed class PerformanceTable(EvaluationGoal goal, JobResult result)
             _rows.Add(Small.IsSmall(patients) ? row : WithOutputMetrics(row, sums));
         }
     }
+
+    // Such metrics describe a few patients, and an observed risk would give their number away.
+    private bool RestsOnSmallGroup(EvaluatedGroup group) => !HasClasses && group.Outputs is [var risk]
+        ? Small.IsSmall(risk.Sensitivity.Patients) || Small.IsSmall(risk.Specificity.Patients)
+        : Small.IsSmall(group.Metrics.Events ?? 0);
 
     private PerformanceRow WithOutputMetrics(PerformanceRow row, OutputSums sums)
     {
