@@ -44,7 +44,9 @@ internal static class KnownJobs
             return job;
         var context = JobContext.Read(job);
         var revisions = Enumerable.Range(1, context.Settings.Revision).Reverse().Concat(ReadRevision(namesake));
-        var forms = revisions.Select(revision => context.WithRevision(revision).Compile()).ToList();
+        var kind = AnalysisCatalog.BuiltIn.Find(context.Settings.Analysis);
+        var forms = revisions.Select(context.WithRevision)
+            .Select(earlier => (kind?.ToEarlierForm(earlier) ?? earlier).Compile()).ToList();
         return forms.Find(form => form.FirstRun.Hash == namesake?.Hash)
             ?? forms.Find(form => form.Hash == header?.Plan)
             ?? job;

@@ -50,6 +50,11 @@ public abstract class AnalysisKind
     /// <param name="isGiven">Whether the file gives a key below <c>job</c>.</param>
     public abstract JobContext AddDefaults(JobContext job, Func<string, bool> isGiven);
 
+    /// <summary>The job as the program of its revision would have compiled the same file. A study knows its jobs by
+    /// that form.</summary>
+    /// <param name="job">Compiled by this program, and then given an earlier revision.</param>
+    public virtual JobContext ToEarlierForm(JobContext job) => job;
+
     /// <summary>The settings that this job never reads, beside <see cref="UnusedSetting.ListForPrivacy"/>.</summary>
     public abstract IEnumerable<UnusedSetting> ListIdleSettings(JobContext job);
 

@@ -31,7 +31,7 @@ internal sealed class TrainedFormula
         var formula = AddResponse(_plan.Design);
         Model = new FormulaModel(formula, Weights.Family.Bind(formula, new FamilyKeys()))
         {
-            Errors = StandardErrors.Automatic,
+            HasAutomaticErrors = true,
             L2 = plan.Algorithm.Penalty,
         };
 

@@ -184,7 +184,7 @@ internal sealed class TrainedRegression : IAnalysis
 
     // A stand-in method with the same vector lengths as the real method, which is known only after the first sums.
     private static FitMethod PlanMethod(ModelPlan model) =>
-        new(new RegressionWeights(model.Layout, model.Design.Target).Likelihood) { Errors = StandardErrors.Automatic };
+        new(new RegressionWeights(model.Layout, model.Design.Target).Likelihood) { HasAutomaticErrors = true };
 
     // Lists the methods that determine the longest vector. A wide fit sends no Hessian, but would if enough inputs were
     // dropped. Reserving that space would make each round of a very wide fit hundreds of times as long, so a very wide

@@ -22,7 +22,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     public override string Summary => "Trains a model that predicts a target and evaluates it on held-out patients.";
 
-    public override int Revision => 4;
+    public override int Revision => 5;
 
     public override bool TrainsWeights => true;
 

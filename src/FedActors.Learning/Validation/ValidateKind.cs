@@ -13,7 +13,7 @@ public sealed class ValidateKind : AnalysisKind<ValidateSettings>
 
     public override string Summary => "Evaluates a score or a finished model on all selected patients.";
 
-    public override int Revision => 4;
+    public override int Revision => 5;
 
     protected override bool AllowsNoise => true;
 

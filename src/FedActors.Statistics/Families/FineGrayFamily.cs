@@ -82,7 +82,7 @@ internal sealed class Subdistribution(
     // The likelihood of split rows depends on how they are split.
     public override JobResult AddStatistics(JobResult result, FinishedFit finished) => result;
 
-    public override PatientTable Expand(PatientTable rows, PatientRecords records, Design design, StandardErrors errors)
+    public override PatientTable Expand(PatientTable rows, PatientRecords records, Design design, bool mayBeRobust)
     {
         var periods = ListRiskPeriods(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
         var values = new double[checked(periods.Count * rows.Features)];

@@ -12,6 +12,7 @@ internal class GlmSpec(GlmFamily family, Formula formula) : ModelSpec(formula)
     public override Expression? Event => IsBinary ? Outcome : base.Event;
 
     public override string Title => family.Title;
+    public override bool PrefersRobustErrors => family is PoissonFamily;
     public override string? InverseLink => Formula.HasHospitalStrata ? null : family.InverseLink;
     public override bool PredictsRisks => IsBinary || (Outcome.IsLogical && Formula.Offsets.IsEmpty);
 

@@ -60,8 +60,8 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
         }
 
         public override PatientTable Expand(
-            PatientTable rows, PatientRecords records, Design design, StandardErrors errors) =>
-            intervals.Split(rows, design, errors == StandardErrors.Model ? null : records.Patients);
+            PatientTable rows, PatientRecords records, Design design, bool mayBeRobust) =>
+            intervals.Split(rows, design, mayBeRobust ? records.Patients : null);
 
         public override IEnumerable<string> DescribeOutcome()
         {

@@ -83,6 +83,7 @@ internal sealed class TimeIntervals
         var events = Outcomes.Real([.. episodes.Select(episode => episode.HasEvent ? 1.0 : 0)]);
         return new PatientTable(records.FeatureNames, values, events, Repeat(patients))
         {
+            Unsplit = records,
             Weights = Repeat(records.Weights),
             Offsets =
                 [.. episodes.Select(episode => Math.Log(episode.Exposure) + (records.Offsets?[episode.Record] ?? 0))],

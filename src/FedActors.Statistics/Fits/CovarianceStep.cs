@@ -32,7 +32,7 @@ internal sealed class CovarianceStep(FitMethod method, Fit fit) : IFitStep
         var diagnostics = IsGiven ? [] : Likelihood.SumDiagnostics(rows, prepared, fit);
         return
         [
-            .. RowCounts.Count(rows).ToNumbers(),
+            .. RowCounts.Count(rows.Unsplit ?? rows).ToNumbers(),
             .. Likelihood.Differentiate(prepared, Point).ToNumbers(),
             .. products,
             .. diagnostics,
@@ -64,7 +64,7 @@ internal sealed class CovarianceStep(FitMethod method, Fit fit) : IFitStep
         var scores = Likelihood.ListScores(units, Point);
 
         // A row that stands for w independent ones adds its product w times. Its weighted score would add it w² times.
-        if (method is { Weights: WeightKind.Frequency, Errors: StandardErrors.Hc0 })
+        if (method.Weights == WeightKind.Frequency && Errors == StandardErrors.Hc0)
             scores = scores.Select((score, row) =>
                 Array.ConvertAll(score, part => part == 0 ? 0 : part / Math.Sqrt(units.GetWeight(row))));
         return OuterProducts.Sum(scores, method.Parameters);

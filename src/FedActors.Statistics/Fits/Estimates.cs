@@ -95,7 +95,7 @@ public sealed class Estimates
                 return null;
             // Requested robust errors count rows, as R's coeftest does. Automatic ones count patients, which is
             // conservative.
-            return Method.Errors == StandardErrors.Automatic ? Fit.Counts!.Patients - Rank : ResidualDf;
+            return Method.ClustersByItself(Fit) ? Fit.Counts!.Patients - Rank : ResidualDf;
         }
     }
 

@@ -14,9 +14,6 @@ public enum StandardErrors
 
     /// <summary>Robust, with each patient as an independent unit.</summary>
     Cluster,
-
-    /// <summary><see cref="Cluster"/> if patients have several rows, else <see cref="Model"/>.</summary>
-    Automatic,
 }
 
 /// <summary>What the weights of a job mean. The estimates are the same, but their errors are not.</summary>
@@ -54,6 +51,10 @@ public sealed record FitMethod(Likelihood Likelihood)
     public ColumnScales? Scaled { get; init; }
 
     public StandardErrors Errors { get; init; }
+
+    /// <summary>Whether the errors are clustered by patient if the rows turn out not to be independent.</summary>
+    public bool HasAutomaticErrors { get; init; }
+
     public WeightKind Weights { get; init; }
 
     /// <summary>Whether each hospital has a random intercept. The degrees of freedom then count hospitals.</summary>
@@ -72,13 +73,12 @@ public sealed record FitMethod(Likelihood Likelihood)
     public int MaxSums => 1 + Likelihood.CountMaxSums(MaxIterations);
     public Objective Objective => new(Parameters, Likelihood.Shape, CreatePenalty());
 
-    /// <summary>The kind of errors for the rows that the fit has counted. Never automatic.</summary>
-    public StandardErrors ChooseErrors(Fit fit)
-    {
-        if (Errors != StandardErrors.Automatic)
-            return Errors;
-        return fit.Counts is { IsClustered: true } && !Objective.IsWide ? StandardErrors.Cluster : StandardErrors.Model;
-    }
+    /// <summary>The kind of errors for the rows that the fit has counted.</summary>
+    public StandardErrors ChooseErrors(Fit fit) => ClustersByItself(fit) ? StandardErrors.Cluster : Errors;
+
+    /// <summary>Whether the rows, and not the job, have called for clustered errors.</summary>
+    public bool ClustersByItself(Fit fit) =>
+        HasAutomaticErrors && fit.Counts is { IsClustered: true } && !Objective.IsWide;
 
     /// <summary>The largest <see cref="IFitStep.Length"/> of a fit, whatever its sums are.</summary>
     public int GetMaxVectorLength()

@@ -33,6 +33,10 @@ public sealed class FormulaModel
     public Formula Formula { get; }
     public ModelSpec Spec { get; }
     public StandardErrors Errors { get; init; }
+
+    /// <inheritdoc cref="FitMethod.HasAutomaticErrors"/>
+    public bool HasAutomaticErrors { get; init; }
+
     public WeightKind Weights { get; init; }
 
     /// <inheritdoc cref="FitMethod.L2"/>
@@ -57,8 +61,13 @@ public sealed class FormulaModel
 
     /// <summary>The same model with other terms. They have no further variable but those in the job's selection.
     /// </summary>
-    public FormulaModel WithTerms(IEnumerable<FormulaTerm> terms) =>
-        new(Formula with { Terms = [.. terms] }, Spec) { Errors = Errors, Weights = Weights, L2 = L2 };
+    public FormulaModel WithTerms(IEnumerable<FormulaTerm> terms) => new(Formula with { Terms = [.. terms] }, Spec)
+    {
+        Errors = Errors,
+        HasAutomaticErrors = HasAutomaticErrors,
+        Weights = Weights,
+        L2 = L2,
+    };
 
     /// <summary>In the order of the result.</summary>
     public List<Coefficient> ListCoefficients(Design design)
@@ -74,6 +83,10 @@ public sealed class FormulaModel
         }
         return coefficients;
     }
+
+    /// <summary>The first coefficient of <see cref="Formula.Exposure"/>; null if it has none.</summary>
+    public Coefficient? FindExposure(List<Coefficient> coefficients) =>
+        coefficients.Find(item => Formula.Terms.Contains(item.Term!) && item.Term!.Name == Formula.Exposure);
 
     /// <summary>The result with the formula, and with the labels of its outcome, terms and coefficients.</summary>
     public JobResult WithLabels(JobResult result, Design design)
@@ -127,6 +140,7 @@ public sealed class FormulaModel
     public FitMethod CreateMethod(Design design) => new(Spec.CreateLikelihood(design))
     {
         Errors = Errors,
+        HasAutomaticErrors = HasAutomaticErrors,
         Weights = Weights,
         L2 = L2,
         IsMixed = Formula.HasRandomIntercept,
@@ -152,7 +166,8 @@ public sealed class FormulaModel
     /// <remarks>Any <paramref name="labels"/> take the place of the records' own outcomes.</remarks>
     public PatientTable TabulateUncached(
         Design design, PatientRecords records, double[]? weights, double[]? labels = null) =>
-        Spec.Expand(Evaluate(design, records, weights, assigned: null, labels), records, design, Errors);
+        Spec.Expand(Evaluate(design, records, weights, assigned: null, labels), records, design,
+            mayBeRobust: HasAutomaticErrors || Errors != StandardErrors.Model);
 
     /// <summary>One row for each record.</summary>
     /// <inheritdoc cref="Tabulate" path="/param"/>
@@ -176,15 +191,9 @@ public sealed class FormulaModel
         };
     }
 
-    // Marks the first coefficient that can be interpreted alone: a main effect that is no spline, and whose columns no
-    // other variable reads.
     private JobResult WithLeadCoefficient(JobResult result, List<Coefficient> coefficients)
     {
-        var columns = Formula.Variables.SelectMany(variable => variable.Value.Columns).ToList();
-        var lead = coefficients.Find(
-            coefficient =>
-                Formula.Terms.Contains(coefficient.Term!) && coefficient.Term!.Variables is [{ Spline: null } only]
-            && only.Value.Columns.All(name => columns.Count(other => other == name) == 1));
+        var lead = FindExposure(coefficients);
         if (lead is null)
             return result;
         var interacts =

@@ -74,6 +74,10 @@ public abstract class ModelSpec(Formula formula)
     /// <summary>The errors for <c>errors = hc0</c>. The rows of one record are not independent.</summary>
     public virtual StandardErrors RobustErrors => StandardErrors.Hc0;
 
+    /// <summary>Whether real outcomes so often vary more than the model assumes that its default errors are robust.
+    /// <see cref="ListConcerns"/> then reports that variance in a fit with model-based errors.</summary>
+    public virtual bool PrefersRobustErrors => false;
+
     /// <summary>Whether the model would take each row of a patient for another patient.</summary>
     public virtual bool NeedsSingleRows => false;
 
@@ -125,8 +129,8 @@ public abstract class ModelSpec(Formula formula)
 
     /// <summary>The rows of the fit.</summary>
     /// <param name="rows">One for each record.</param>
-    public virtual PatientTable Expand(
-        PatientTable rows, PatientRecords records, Design design, StandardErrors errors) =>
+    /// <param name="mayBeRobust">Whether the errors may need to know the patient of each row.</param>
+    public virtual PatientTable Expand(PatientTable rows, PatientRecords records, Design design, bool mayBeRobust) =>
         rows;
 
     /// <summary>The parts of the job that follow the count of the patients.</summary>

@@ -83,6 +83,11 @@ internal static class OptionRules
         }
     }
 
+    /// <summary>Whether the job's model and other keys work with robust errors.</summary>
+    public static bool AllowsRobustErrors(RegressionSettings job, Formula formula, ModelSpec spec) =>
+        spec.Allows(ModelOptions.RobustErrors) && job is { Firth: false, Test: TestMethod.Wald }
+        && !(job is { WeightsAre: WeightMeaning.Frequency, Effects: not null } && formula.HasHospitalStrata);
+
     private static string DescribeModel(RegressionSettings job, FormulaModel model)
     {
         if (model.Formula.HasRandomIntercept)

@@ -87,16 +87,7 @@ internal sealed class RegressionJob
     /// <summary>Null unless a Cox model has times.</summary>
     public BaselineHazardStage? Baseline { get; }
 
-    public RegressionAdvice Advice
-    {
-        get
-        {
-            // A job file may have written out the errors that its weights need anyway.
-            var defaults = Settings.ChooseErrors(_family);
-            var errors = Settings.Errors ?? (defaults == ErrorMethod.Model ? null : defaults);
-            return new RegressionAdvice(Settings with { Errors = errors }, Context.Columns, ValidateAlternative);
-        }
-    }
+    public RegressionAdvice Advice => new(Settings, Context.Columns, ValidateAlternative);
 
     /// <summary>Whether the rows have weights of any kind.</summary>
     public bool HasWeights => Plan.Weights is not null || Plan.Propensity is not null;
@@ -132,6 +123,7 @@ internal sealed class RegressionJob
                 new AnalysisLimits(0), (state, result) => _coefficientSums.AddTo(result, ReadCoefficients(state))),
             .. ListPrognosis(),
             .. ListChecks(),
+            new PublicationStage(new AnalysisLimits(0), KeepLostExposure),
         ]);
     }
 
@@ -150,6 +142,7 @@ internal sealed class RegressionJob
         var spec = Plan.Model.Spec;
         IEnumerable<IAnalysis> weighting = _propensity is null ? [] : [_propensity.Fitting, _propensity];
         var fits = Imputation?.ListParts() ?? [MainFit.Fitting];
+        var needsCheck = Settings.Errors is null && !Plan.Model.HasAutomaticErrors && Imputation is null;
         return
         [
             .. spec.ListStagesBeforeFit(MainFit),
@@ -157,6 +150,7 @@ internal sealed class RegressionJob
             .. weighting,
             .. fits,
             .. spec.ListStagesAfterFit(MainFit),
+            .. needsCheck ? [new ModelErrorsCheck(this)] : Array.Empty<IAnalysis>(),
         ];
     }
 
@@ -222,6 +216,20 @@ internal sealed class RegressionJob
     {
         var family = alternative.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(alternative.Family);
         _ = new RegressionJob(alternative, family, Context).CreateAnalysis();
+    }
+
+    // The table still has a row for the question that was asked.
+    private JobResult KeepLostExposure(AnalysisState state, JobResult result)
+    {
+        var asked = (_original ?? this).Plan;
+        if (Plan.Model.FindExposure(Plan.Model.ListCoefficients(MainFit.CreateDesign(state))) is not null
+            || asked.Model.FindExposure(asked.WidestCoefficients) is not { } exposure)
+            return result;
+        result = result.AddTerm(JobResult.Term.Hide(exposure.Name)).AddLabel(exposure.Name, exposure.Label);
+        if (result.Covariance is not { } known)
+            return result;
+        double[] hidden = [.. result.Terms.Select(_ => double.NaN)];
+        return result with { Covariance = [.. known.Select(row => row.Append(double.NaN).ToArray()), hidden] };
     }
 
     private JobResult WarnOfEmptyModel(JobResult result) => (result with { Formula = Plan.Model.Formula.Text })

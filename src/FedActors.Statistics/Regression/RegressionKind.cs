@@ -26,7 +26,7 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
     public override string Summary =>
         "Fits a formula exactly, as R does with pooled data, or with differential privacy.";
 
-    public override int Revision => 4;
+    public override int Revision => 5;
 
     protected override bool AllowsNoise => true;
 
@@ -50,13 +50,22 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         return score with { Classes = model.Spec is CategoricalSpec ? model.Outcome.Levels : null };
     }
 
+    /// <summary>Up to revision 4, a job left out the errors that it would have had for independent rows.</summary>
+    public override JobContext ToEarlierForm(JobContext job)
+    {
+        var settings = ReadSettings(job);
+        if (job.Settings.Revision > 4 || !Families.Names.Contains(settings.Family))
+            return job;
+        var implied = settings.NeedsRobustErrors(Families.Find(settings.Family)) ? ErrorMethod.Hc0 : ErrorMethod.Model;
+        return settings.Errors == implied ? job.WithOwn(settings with { Errors = null }) : job;
+    }
+
+    // A fit with differential privacy has only one kind of errors.
     protected override JobContext AddDefaults(RegressionSettings settings, JobContext job, Func<string, bool> isGiven)
     {
         job = base.AddDefaults(settings, job, isGiven);
-        if (settings.Errors is null || !Families.Names.Contains(settings.Family))
-            return job;
-        var isDefault = settings.Errors == settings.ChooseErrors(Families.Find(settings.Family));
-        return isDefault ? job.WithOwn(settings with { Errors = null }) : job;
+        var isImplied = job.HasNoise && settings.Errors == ErrorMethod.Model;
+        return isImplied ? job.WithOwn(settings with { Errors = null }) : job;
     }
 
     protected override IEnumerable<UnusedSetting> ListIdleSettings(RegressionSettings settings, JobContext job)

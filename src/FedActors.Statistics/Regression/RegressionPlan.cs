@@ -25,8 +25,14 @@ internal sealed class RegressionPlan
         var weights = ReadWeightKind();
         var formula = Formula.Parse(settings.Formula, "formula", dictionary).Change(changes);
         var spec = family.Bind(formula, ReadFamilyKeys());
-        var errors = ChooseErrors(family, spec);
-        Model = new FormulaModel(formula, spec) { Errors = errors, Weights = weights, L2 = settings.L2 };
+        var isAutomatic = settings.Errors is null && OptionRules.AllowsRobustErrors(settings, formula, spec);
+        Model = new FormulaModel(formula, spec)
+        {
+            Errors = ChooseErrors(family, spec, isAutomatic),
+            HasAutomaticErrors = isAutomatic,
+            Weights = weights,
+            L2 = settings.L2,
+        };
         if (settings.Weights is { } text)
             Weights = ExpressionText.Read(text, "weights", dictionary);
         if (settings.Propensity is { } propensity)
@@ -92,11 +98,13 @@ internal sealed class RegressionPlan
         Reml = _settings.Reml,
     };
 
-    private StandardErrors ChooseErrors(RegressionFamily family, ModelSpec spec) =>
-        (_settings.Errors ?? _settings.ChooseErrors(family)) switch
+    private StandardErrors ChooseErrors(RegressionFamily family, ModelSpec spec, bool isAutomatic) =>
+        _settings.Errors switch
         {
             ErrorMethod.Hc0 => spec.RobustErrors,
             ErrorMethod.Cluster => StandardErrors.Cluster,
+            null when _settings.NeedsRobustErrors(family) || isAutomatic && spec.PrefersRobustErrors =>
+                spec.RobustErrors,
             _ => StandardErrors.Model,
         };
 

@@ -91,8 +91,9 @@ public sealed record RegressionSettings(
     [Caption("Kind of weights")]
     public WeightMeaning? WeightsAre { get; init; }
 
-    [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. auto: hc0 for fine-gray, "
-        + "with propensity, with sampling weights, and with precision weights outside gaussian; otherwise model.",
+    [Setting("The standard errors: model, hc0, or cluster by the dataset's column patient. auto: cluster if patients "
+        + "have several rows. Otherwise hc0 for poisson and fine-gray, with propensity, with sampling weights, and "
+        + "with precision weights outside gaussian, and model for all else.",
         IsAutomatic = true)]
     [Caption("Standard errors")]
     public ErrorMethod? Errors { get; init; }
@@ -130,13 +131,13 @@ public sealed record RegressionSettings(
     /// <summary>Null if the job uses complete cases.</summary>
     public MiceSettings? Mice { get; init; }
 
-    /// <summary>The <see cref="Errors"/> of a job that leaves them out.</summary>
-    internal ErrorMethod ChooseErrors(RegressionFamily family)
+    /// <summary>Whether model-based errors would be wrong for any patients.</summary>
+    internal bool NeedsRobustErrors(RegressionFamily family)
     {
         // The errors of the model take weights for numbers of patients. Only a dispersion frees them of their unit.
         var hasOtherWeights = Propensity is not null || WeightsAre == WeightMeaning.Sampling
             || WeightsAre == WeightMeaning.Precision && !family.HasDispersion;
-        return hasOtherWeights || family.NeedsRobustErrors ? ErrorMethod.Hc0 : ErrorMethod.Model;
+        return hasOtherWeights || family.NeedsRobustErrors;
     }
 }
 

@@ -71,6 +71,9 @@ public sealed class PatientTable
     /// <summary>What each row adds to its linear predictor in an exact fit; null for nothing.</summary>
     public double[]? Offsets { get; init; }
 
+    /// <summary>The records whose follow-up these rows divide into intervals; null if the rows are records.</summary>
+    public PatientTable? Unsplit { get; init; }
+
     public int Rows => Outcomes.Rows;
 
     public int Features => FeatureNames.Length;

@@ -80,7 +80,11 @@ internal sealed record Combination(string Family, string Formula, ImmutableArray
             .Prepend("drug + bundle + age + log(crp) + smoker");
         var age = family == "multinomial" ? "`mild:age`" : "age";
         var keys = options.SelectMany(option => option.Keys.Split('\n')).Append(own).Where(key => key != "")
-            .Select(key => key.Replace("AGE", age, StringComparison.Ordinal));
+            .Select(key => key.Replace("AGE", age, StringComparison.Ordinal)).ToList();
+        // All these counts are overdispersed, so a job that cannot have robust errors must ask for the model's.
+        var needsModelErrors = terms.Contains("(1 | hospital)") || keys.Contains("test = lrt");
+        if (family == "poisson" && needsModelErrors)
+            keys.Insert(0, "errors = model");
         return new Combination(family, $"{outcome} ~ {string.Join(" + ", terms)}", [.. keys]);
     }
 

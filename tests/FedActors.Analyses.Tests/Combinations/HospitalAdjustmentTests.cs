@@ -87,8 +87,8 @@ public sealed class HospitalAdjustmentTests
     // One hospital lacks the reference class, and another one lacks a middle class.
     [TestCase("ordinal", "errors = cluster, weights = w, weights-are = sampling")]
     [TestCase("multinomial", "errors = cluster, weights = w, weights-are = sampling")]
-    [TestCase("ordinal", "test = lrt")]
-    [TestCase("multinomial", "test = lrt")]
+    [TestCase("ordinal", "test = lrt, errors = model")]
+    [TestCase("multinomial", "test = lrt, errors = model")]
     public async Task Own_intercepts_give_the_slopes_and_tests_of_the_term_hospital(string family, string keys)
     {
         var own = await FitAsync("strata(hospital)");

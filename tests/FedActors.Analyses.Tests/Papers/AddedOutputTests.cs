@@ -62,9 +62,11 @@ public sealed class AddedOutputTests
     public async Task No_output_changes_the_main_estimate_or_its_patients(string job, bool hasSeveralRows)
     {
         var query = hasSeveralRows ? Several : Single;
+        // Likelihood ratios need independent rows.
+        var outputs = hasSeveralRows ? Jobs[job].Replace("lrt", "wald", StringComparison.Ordinal) : Jobs[job];
 
         var plain = await RunAsync(job, query);
-        var added = await RunAsync($"{job}, {Jobs[job]}", query);
+        var added = await RunAsync($"{job}, {outputs}", query);
 
         Assert.That(ListFigures(added), Is.EqualTo(ListFigures(plain)));
         if (plain.Metrics is { } metrics)

@@ -112,7 +112,8 @@ public sealed class NoisyPaperTests
         var piecewise = await RunExactlyAsync($"{Hazards}, formula = \"Surv(pmin(days, 45), died) ~ aspirin + age\"");
 
         var poisson = await Paper.RunAsync(
-            $"analysis = regression, family = poisson, formula = \"{OfSplit}\"", Split.ReplaceLineEndings(" "));
+            $"analysis = regression, family = poisson, formula = \"{OfSplit}\", errors = model",
+            Split.ReplaceLineEndings(" "));
         Assert.That(piecewise.Terms.Select(term => term.Name),
             Is.EqualTo(["(Intercept)", "interval(7,30]", "aspirin", "age"]));
         Assert.That(List(piecewise), Is.EqualTo(List(poisson)).Within(1e-7));
@@ -149,6 +150,7 @@ public sealed class NoisyPaperTests
     }
 
     // Each model is wrong, and its number has a long tail. Weights that follow the inputs would give another slope.
+    // A long tail doubles the clipping norm, and with it the noise that remains.
     [TestCase($"{Logistic}, formula = \"I(died | age > 70) ~ exp(age / 5) + aspirin\"")]
     [TestCase("analysis = regression, family = gaussian, formula = \"visits ~ exp(visits) + aspirin\"")]
     [TestCase("analysis = regression, family = poisson, formula = \"visits ~ exp(visits) + offset(age / 50)\"")]
@@ -159,7 +161,7 @@ public sealed class NoisyPaperTests
         var noisy = await RunAsync(keys, epsilon: 100);
 
         foreach (var (term, exact) in noisy.Terms.Zip((await RunExactlyAsync(keys)).Terms))
-            Assert.That(term.Estimate, Is.EqualTo(exact.Estimate).Within(exact.StandardError!.Value), term.Name);
+            Assert.That(term.Estimate, Is.EqualTo(exact.Estimate).Within(2 * exact.StandardError!.Value), term.Name);
     }
 
     // The outcome lies between 0 and 6 in both jobs.

@@ -109,9 +109,10 @@ public sealed class PaperRulesTests
     public async Task A_method_that_does_not_suit_the_patients_says_so(string keys, string warning, string query) =>
         Assert.That((await Paper.RunAsync(keys, query)).Warnings.Select(one => one.Text), Has.Some.Contain(warning));
 
-    [TestCase($"{Logistic}, formula = \"sick ~ age\"", "Set errors = cluster")]
+    [TestCase($"{Logistic}, formula = \"sick ~ age\", errors = model", "Set errors = cluster")]
     [TestCase($"{Cox}, formula = \"Surv(days, died) ~ age\", errors = cluster", "Surv(start, stop, event)")]
-    [TestCase("analysis = regression, family = poisson, formula = \"visits ~ age\"", "times as much as Poisson counts")]
+    [TestCase("analysis = regression, family = poisson, formula = \"visits ~ age\", errors = model",
+        "times as much as Poisson counts")]
     [TestCase("analysis = regression, family = negative-binomial, formula = \"sick ~ age\"", "theta is infinite")]
     [TestCase($"{Logistic}, formula = \"sick ~ log(visits)\"", "logarithm of 0")]
     [TestCase($"{Logistic}, formula = \"sick ~ age + sex\", where = \"sex == 'F'\"", "'sex' has no coefficient")]

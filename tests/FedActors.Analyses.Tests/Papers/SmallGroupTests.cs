@@ -40,7 +40,8 @@ public sealed class SmallGroupTests
         var written = await Paper.RunAsync($"{Regression} = {family}, formula = \"{fitted}\"", Planted);
 
         Assert.That(changed.Formula, Is.EqualTo(fitted));
-        Assert.That(changed.Terms, Is.EqualTo(written.Terms));
+        Assert.That(changed.Terms.Take(written.Terms.Length), Is.EqualTo(written.Terms));
+        Assert.That(changed.Terms.Skip(written.Terms.Length).Select(term => term.Estimate), Is.All.Null, "exposure");
         Assert.That(ListChanges(changed), Has.One.Contain("left out").And.One.EndsWith(SmallCounts.Remedies));
         Assert.That(changed.Patients!.Used, Is.EqualTo(600));
     }

@@ -185,7 +185,7 @@ for (terms in c("age + hospital", "smokes * hospital")) {
 subgroups <- function(family, outcome, fit) {
   m <- fit(as.formula(paste(outcome, "~ age + hospital + hospital:treated"))); own <- paste0("hospital", letters[1:4], ":treated")
   b <- coef(m)[own]; v <- vcov(m)[own, own]; k <- cbind(-1, diag(3))
-  add(paste("hospital as subgroups,", family), paste(keys_of(family, paste(outcome, "~ treated + age")), ", effects = treated, subgroups = [hospital]"),
+  add(paste("hospital as subgroups,", family), paste(keys_of(family, paste(outcome, "~ treated + age")), paste0(", effects = treated, subgroups = [hospital]", if (family == "poisson") ", errors = model")),
     c(named(b, "effects", paste("hospital:", letters[1:4]), "estimate"), named(sqrt(diag(v)), "effects", paste("hospital:", letters[1:4]), "standardError"),
       named(t(k %*% b) %*% solve(k %*% v %*% t(k), k %*% b), "tests/interaction: hospital/statistic")))
 }

@@ -104,6 +104,29 @@ public sealed class VerifiedStudyTests
         static CompiledJob Compile(JobSettings job) => CompiledJob.Create(Planned.Terms, SettingsJson.Write(job));
     }
 
+    [TestCase("model", 4)]
+    [TestCase("cluster", 5)]
+    public void A_regression_is_recognised_although_revision_4_left_out_its_default_errors(string errors, int expected)
+    {
+        var plan = _first.Plan with { Jobs = [Compile(revision: 4, "")] };
+
+        var jobs = KnownJobs.Recognise([Compile(revision: 5, $"errors = {errors}")], plan);
+
+        Assert.That(JobContext.Read(jobs[0]).Settings.Revision, Is.EqualTo(expected));
+
+        static CompiledJob Compile(int revision, string keys)
+        {
+            var file = JobFile.FromText($$"""
+                job {
+                  name = fit, analysis = regression, family = binomial, formula = "y ~ x"
+                  dictionary { x.type = boolean, y.type = boolean }
+                  {{keys}}
+                }
+                """, "fit.conf", []);
+            return JobContext.Read(file.Read().Compile()).WithRevision(revision).Compile();
+        }
+    }
+
     [Test]
     public void A_notebook_keeps_the_labels_that_a_column_first_had_in_the_study()
     {

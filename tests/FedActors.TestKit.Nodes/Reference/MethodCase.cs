@@ -69,6 +69,9 @@ public sealed class MethodCase(string name)
             yield break;
         }
         yield return $"analysis = regression, family = {_case["family"] ?? "cox"}";
+        // R's default for counts is not ours.
+        if ((string?)_case["family"] == "poisson" && Options["errors"] is null)
+            yield return "errors = model";
         foreach (var key in ((string[])["weights", "errors", "ties", "firth"]).Where(key => Options[key] is not null))
             yield return $"{key} = {Options[key]!.ToJsonString()}";
         if (Options["weights"] is not null)

@@ -25,6 +25,7 @@ public sealed class ReviewerCase(string name)
         job {
           name = {{name}}, minimum-count = 1, formula = "{{_case["formula"]}}"
           {{(testsLikelihood ? "test = lrt" : "")}}
+          {{((string?)_case["family"] == "poisson" ? "errors = model" : "")}}
           {{string.Join("\n  ", ListKeys())}}
           dictionary {
             {{string.Join("\n    ", ListDeclarations())}}
