@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Data;
 using FedActors.Core.Results;
+using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Statistics;
@@ -63,6 +64,18 @@ public sealed class SimulatedFederationTests
         Assert.That(done.Notes, Has.One.Contain("was interrupted"));
         Assert.That(done.Details.WeightsSha256, Is.EqualTo(undisturbed.Details.WeightsSha256));
         Assert.That(done.Notes, Has.One.Contain("aggregation 99"));
+    }
+
+    [TestCase(4, 4)]
+    [TestCase(12, 5)]
+    public async Task A_hospital_that_missed_most_training_rounds_is_no_participant(int lostAt, int participants)
+    {
+        var job = Job($"{Training}, training.rounds = 10, participation.minimum = 4");
+
+        var result = (await Create(5).WithDropout("h1", lostAt).RunAsync(job)).Details;
+
+        Assert.That(result.CountHospitals(), Is.EqualTo(participants));
+        Assert.That(result.CountTrainingHospitals(), Is.EqualTo(participants));
     }
 
     [Test]

@@ -97,9 +97,7 @@ internal static class TrainingDiagnostics
         var absent = result.Hospitals.RemoveAll(name => 2 * included.GetValueOrDefault(name) >= rounds);
         if (absent.IsEmpty)
             return result;
-        var participants = Math.Min(result.CountHospitals(), result.Hospitals.Length - absent.Length);
-        var patients = (result.Patients ?? PatientCounts.Unknown) with { Hospitals = participants };
-        result = result with { Patients = patients };
+        result = result.WithParticipants(result.Hospitals.RemoveRange(absent));
         return result.Explain($"{TruncatedList.Of(absent)} missed most training rounds. Such a hospital is not counted "
             + "as a participant, although its patients may be among those counted or evaluated.");
     }

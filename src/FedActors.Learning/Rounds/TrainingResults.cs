@@ -30,9 +30,11 @@ public static class TrainingResults
         public double? Horizon => BaselineHazard.Read(result.Model?["baseline"])?.Times[^1];
 
         /// <summary>The hospitals that trained, if others have counted the patients; otherwise null. A hospital can
-        /// miss the count, or every step of the training.</summary>
+        /// miss the count, or most steps of the training.</summary>
         public ImmutableArray<string>? FindTrainingHospitals()
         {
+            if (result.Find<string[]>("participants") is { } participants)
+                return [.. participants];
             var training = result.Steps.FirstOrDefault(step => step.Name == TrainingStep.StepName)?.Hospitals;
             return training is { } trainingHospitals && !trainingHospitals.SequenceEqual(result.Steps[0].Hospitals)
                 ? trainingHospitals
@@ -40,6 +42,14 @@ public static class TrainingResults
         }
 
         public int CountTrainingHospitals() => result.FindTrainingHospitals()?.Length ?? result.CountHospitals();
+
+        /// <summary>Names the hospitals that count as participants, if some have missed most training rounds.</summary>
+        public JobResult WithParticipants(ImmutableArray<string> hospitals)
+        {
+            var count = Math.Min(result.CountHospitals(), hospitals.Length);
+            var patients = (result.Patients ?? PatientCounts.Unknown) with { Hospitals = count };
+            return result.With("participants", hospitals) with { Patients = patients };
+        }
 
         public JobResult WithTraining(TrainingSummary training) =>
             result.With("training", training);

@@ -62,7 +62,7 @@ public sealed class DefaultTests
     }
 
     // The documentation gives these defaults in words.
-    [TestCase(Regression, "errors = model")]
+    [TestCase(Regression + ", privacy.epsilon = 1", "errors = model")]
     [TestCase(Cox, "ties = efron")]
     [TestCase(Mixed, "REML = on")]
     [TestCase(Glmm, "nAGQ = 11")]
