@@ -227,7 +227,7 @@ public sealed class ClusterMembersTests : IAsyncDisposable
         Assert.That(() => Ask(aggregator, new OperatorRequest.ListJobs()), Throws.TypeOf<FaultException>()
             .With.Message.StartsWith($"FA-7102: This node does not lead the hub. The leader is {_hub}."));
         Assert.That(((NodeHost[])[hub, aggregator]).Select(node =>
-            node.System.Settings.Config.GetString("petabridge.cmd.host")), Is.All.EqualTo("127.0.0.1"));
+            node.System.Settings.Config.HasPath("petabridge.cmd.port")), Is.All.False);
     }
 
     [Test]

@@ -97,7 +97,7 @@ public sealed class OperatorPaletteTests : IAsyncDisposable
         await _federation.DisposeAsync();
         _federation = new SmallFederation([.. SmallFederation.Hospitals, "rome"]);
         var file = _federation.WriteJob(
-            keys: "training.rounds = 10, participation { deadline = 3s, attempts = 1000 }");
+            keys: "training.rounds = 10, participation { minimum = 3, deadline = 3s, attempts = 1000 }");
         _federation.Brake.HoldAt(5);
         var hub = await StartHub("patience = 5s");
         foreach (var hospital in SmallFederation.Hospitals)
