@@ -5,7 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-EXTRAS = {"pandas": "tables", "torch": "torch", "PIL": "torch", "nibabel": "torch", "pydicom": "torch", "onnx": "onnx"}
+EXTRAS = {
+    "pandas": "tables",
+    "torch": "torch",
+    "PIL": "torch",
+    "nibabel": "torch",
+    "pydicom": "torch",
+    "onnx": "onnx",
+    "google": "onnx",
+}
 """The smallest extra that provides each optional module."""
 
 

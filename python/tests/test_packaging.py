@@ -17,7 +17,7 @@ ROOT = PROJECT.parent
 METADATA = tomllib.loads((PROJECT / "pyproject.toml").read_text())["project"]
 VERSION = runpy.run_path(str(PROJECT / "fedactors/_version.py"))["VERSION"]
 EXTRAS = runpy.run_path(str(PROJECT / "fedactors/_extras.py"))["EXTRAS"]
-MODULE_NAMES = {"pillow": "PIL"}
+MODULE_NAMES = {"pillow": "PIL", "protobuf": "google"}
 PYTHON_WITH_HATCHLING = ROOT / "artifacts/torch/bin/python3"
 
 

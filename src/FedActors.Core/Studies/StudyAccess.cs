@@ -51,8 +51,7 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
         var reasons = excessNeeds.GroupBy(need => need.Level).Select(group => Explain(group.Key, group));
         return new Fault(StudyFaults.AccessAbovePolicy,
             $"The policy has maximum-access = {EnumText.Of(maximum)}. {string.Join(' ', reasons)}", "",
-            $"{string.Join(' ', excessNeeds.Select(need => need.Remedy))} Alternatively, ask the data officer to "
-                + $"{DescribePolicyChange(maximum)}.");
+            $"{JoinRemedies(excessNeeds)} Alternatively, ask the data officer to {DescribePolicyChange(maximum)}.");
     }
 
     /// <summary>The smallest change with which a policy allows the study, as a part of a sentence.</summary>
@@ -73,7 +72,7 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
     public string DescribeForResearcher() => Level == AccessLevel.Private
         ? $"{this}"
         : $"{this} A hospital with a new policy refuses that level ({StudyFaults.AccessAbovePolicy.Code()}). "
-            + $"{string.Join(' ', Needs.Select(need => need.Remedy))} Alternatively, ask each data officer to "
+            + $"{JoinRemedies(Needs)} Alternatively, ask each data officer to "
             + $"{DescribePolicyChange(AccessLevel.Private)}.";
 
     /// <summary>The level and its cause, in a sentence.</summary>
@@ -110,6 +109,14 @@ public sealed record StudyAccess(ImmutableArray<AccessRequirement> Needs)
             var names = nonPrivateJobs.Where(hasFeature).Select(job => job.ShortName).Distinct().ToImmutableArray();
             return names.IsEmpty ? null : new AccessRequirement(feature, names);
         }
+    }
+
+    // If exact jobs are refused, the remedy for that also covers training without noise.
+    private static string JoinRemedies(IReadOnlyList<AccessRequirement> needs)
+    {
+        var needsNoise = needs.Any(need => need.Feature == AccessFeature.ExactJob);
+        var distinct = needs.Where(need => !needsNoise || need.Feature != AccessFeature.TrainingWithoutNoise);
+        return string.Join(' ', distinct.Select(need => need.Remedy));
     }
 
     private static string JoinNeeds(IEnumerable<AccessRequirement> needs) => string.Join(", and ", needs);
