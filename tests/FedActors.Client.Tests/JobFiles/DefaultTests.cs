@@ -87,14 +87,16 @@ public sealed class DefaultTests
 
     private static string Hash(string keys) => $"{Read(keys).Compile().Hash}";
 
-    // The keys of other kinds of model are unknown. Every other fault fails the test.
+    // The keys of other kinds of model are unknown, and a privacy section needs a budget. Every other fault fails the
+    // test.
     private static string? TryHash(string keys)
     {
         try
         {
             return Hash(keys);
         }
-        catch (FaultException e) when (e.Faults is [{ What: var what }] && what.Contains("is a key only for"))
+        catch (FaultException e) when (e.Faults is [{ What: var what }]
+            && (what.Contains("is a key only for") || what.Contains("sets no budget")))
         {
             return null;
         }
