@@ -172,7 +172,8 @@ public static class Fedactors
                     $"The process did not end within {timeout ?? Timeout}. It said:\n{Heard}\nIts threads:\n{threads}");
             }
             _process.WaitForExit();
-            return (_process.ExitCode, _output.ToString(), _error.ToString());
+            // Process.ExitCode is not thread-safe. It can be 0 while the handler of Exited reads it for the first time.
+            return (_ended.Task.GetAwaiter().GetResult(), _output.ToString(), _error.ToString());
         }
 
         // Returns the stacks of all threads. They are the only way to diagnose a rare hang.
