@@ -112,6 +112,11 @@ public sealed record RegressionSettings(
     [Caption("Ridge penalty")]
     public double L2 { get; init; }
 
+    [Setting("States that patients of different hospitals can be compared directly. The model then pools them, cox "
+        + "has one baseline hazard for all hospitals, and propensity compares across hospitals.")]
+    [Caption("Compares patients across hospitals")]
+    public bool HospitalsAlike { get; init; }
+
     [Setting("Also publishes each hospital's own estimates under its name, with a forest plot.")]
     [Caption("Estimates by hospital")]
     public bool ByHospital { get; init; }

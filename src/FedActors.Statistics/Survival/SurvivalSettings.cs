@@ -20,4 +20,9 @@ public sealed record SurvivalSettings(
         Minimum = 1e-9, Maximum = 1e9)]
     [Caption("Restricted mean survival until")]
     public double? Rmean { get; init; }
+
+    [Setting("States that patients of different hospitals can be compared directly. The curves then pool them, and "
+        + "the log-rank test is not stratified by hospital.")]
+    [Caption("Compares patients across hospitals")]
+    public bool HospitalsAlike { get; init; }
 }
