@@ -8,6 +8,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
@@ -138,12 +139,16 @@ internal sealed class TrainedRegression : IAnalysis
         var report = new FormulaReport(formula.Model, finished, ListRemedies(fit.Search!))
         {
             HasSeveralRows = fit.Counts is { Overlapping: > 0 },
-            RareGroup = state.Find<PreparedInputs>()?.RareGroup,
+            RareGroups = state.Find<PreparedInputs>()?.RareGroup is { } name
+                ? [new RareGroup([name], Classes: [], HasAllEvents: false)]
+                : [],
         };
         result = report.AddTerms(result);
         if (!IsExact && finished.Estimates.HasStandardErrors && formula.Model.Survival is null)
             result = result.Explain("Training by gradient steps does not check whether the hospital is a confounder.");
-        return IsExact && fit.Final is not null ? report.AddTests(result, testsTerms: true) : result;
+        if (IsExact && fit.Final is not null)
+            result = report.AddTests(result, testsTerms: true);
+        return report.HideUnfounded(result);
     }
 
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
@@ -153,7 +158,7 @@ internal sealed class TrainedRegression : IAnalysis
     internal IEnumerable<IAnalysis> ListChecks()
     {
         const string Advice = "fit the model with analysis = regression, and add strata(hospital) to its formula";
-        yield return new InterceptCheckStage(_job.Context, ReadFit, () => Advice) { MaxVectorLengths = default };
+        yield return new InterceptCheckStage(_job.Context, ReadFit, () => Advice);
         if (_job.Times.IsEmpty)
             yield break;
         var baseline = new BaselineHazardStage(_job.Context, _job.Times, ReadCoxFit);
@@ -169,7 +174,10 @@ internal sealed class TrainedRegression : IAnalysis
         {
             var formula = GetFormula(state);
             var coefficients = formula.Model.ListCoefficients(formula.Design);
-            return new CheckedFit(_fitting.ReadInput(state)!, _fitting.Read(state), coefficients);
+            return new CheckedFit(_fitting.ReadInput(state)!, _fitting.Read(state), coefficients)
+            {
+                IsExposure = term => term.Name == formula.Model.Formula.Exposure,
+            };
         }
     }
 

@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Inference;
+using FedActors.Statistics.Survival;
 
 namespace FedActors.Reports.Papers;
 
@@ -25,6 +26,12 @@ internal static class EffectText
         var ratios = new Interval(Math.Exp(low), Math.Exp(high));
         return ResultText.WithInterval(Math.Exp(estimate), ratios, value => WriteRatio(value, high - low), opening);
     }
+
+    /// <summary>The ratio between two groups of curves.</summary>
+    public static string WriteHazardRatio(
+        JobResult result, HazardRatioRow row, string opening = ResultText.PlainInterval) => Write(
+        result with { Ratio = "hazard ratio" }, Math.Log(row.HazardRatio), Math.Log(row.Low), Math.Log(row.High),
+        opening);
 
     /// <summary>A mean or a difference.</summary>
     /// <param name="factor">100 for percent.</param>

@@ -4,6 +4,7 @@ using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.Survival;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
@@ -32,8 +33,11 @@ internal static class Headline
             return result.Metrics is { } metrics ? SummariseMetrics(metrics) : null;
         var summary = new ResultEffects(result).Summarise()
             ?? (result.Terms.IsEmpty ? SummariseCurves(result) : SummariseTerms(result));
+        if (summary is null)
+            return null;
         var outcome = result.FindRole(ResultRoles.Outcome);
-        return summary is null ? null : $"{ResultText.Capitalize(outcome)}. {summary}.".TrimStart('.', ' ');
+        var scope = result.IsWithinHospitals ? " Patients were compared within hospitals, which differ." : "";
+        return $"{ResultText.Capitalize(outcome)}. {summary}.{scope}".TrimStart('.', ' ');
     }
 
     /// <summary>Returns a sentence with the numbers of patients, hospitals and events.</summary>
@@ -111,6 +115,8 @@ internal static class Headline
             test = p < 0.001
                 ? $"Log-rank p {ResultText.FormatPValue(p)}"
                 : $"Log-rank p = {ResultText.FormatPValue(p)}";
+        if (HazardRatioRow.Table.IsIn(result))
+            return SummariseHazards(result, test);
         if (curves.Count is 0 or > MaxGroups)
             return test;
         var last = curves.Min(curve => curve.Points.TakeWhile(point => HasEnoughAtRisk(curve, point)).Count()) - 1;
@@ -121,6 +127,18 @@ internal static class Headline
         var time = result.NameTime(ResultText.Significant(curves[0].Points[last].Time, 6));
         var measure = curves[0].IsSurvival ? "Survival" : "Cumulative incidence";
         var sentence = $"{measure} at {time}: {string.Join(" vs ", percentages)}";
+        return test is null ? sentence : $"{sentence}. {test}";
+    }
+
+    // The curves mix the groups with their hospitals.
+    private static string? SummariseHazards(JobResult result, string? test)
+    {
+        if (HazardRatioRow.Table.Read(result).FirstOrDefault(row => row.HazardRatio > 0) is not { } row)
+            return test;
+        var ratio = EffectText.WriteHazardRatio(result, row, ResultText.NamedInterval);
+        var cause = SurvivalPoint.Incidence.ListGroups(result).Any() ? $" of “{result.NameParts(row.Event)}”" : "";
+        var sentence =
+            $"Hazard ratio{cause} {ratio}, {result.NameParts(row.Group)} vs {result.NameParts(row.Reference)}";
         return test is null ? sentence : $"{sentence}. {test}";
     }
 

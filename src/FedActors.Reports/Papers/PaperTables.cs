@@ -49,7 +49,7 @@ public static class PaperTables
         HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
         ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
         ArmRow.Table.Name, MedianRow.Table.Name, PerformanceRow.Table.Name, BaselineRow.Table.Name,
-        RiskCalibrationRow.Table.Name,
+        RiskCalibrationRow.Table.Name, HazardRatioRow.Table.Name,
     ];
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
@@ -66,7 +66,7 @@ public static class PaperTables
         TextTable?[] tables =
         [
             isValidation ? metrics : null, EvaluationTables.WriteRisks(result),
-            OutcomeTable.Write(result),
+            OutcomeTable.Write(result), CreateHazardRatioTable(result),
             effects.TabulateArms(), effects.TabulateSubgroups(), CreateTermsTable(result), effects.TabulateContrasts(),
             CreateImputationTable(result), CreateCurvesTable(result), CreateMediansTable(result),
             CreateBaselineTable(result),
@@ -279,6 +279,16 @@ public static class PaperTables
             result.FormatCount(row.Observed), ResultText.Count(row.Expected),
         ],
         result.ExplainCounts());
+
+    private static TextTable? CreateHazardRatioTable(JobResult result) => CreateTable(
+        result, HazardRatioRow.Table, "Hazard ratios within hospitals",
+        ["Group", "Compared with", "Event", "Hazard ratio (95% CI)"],
+        row =>
+        [
+            result.NameParts(row.Group), result.NameParts(row.Reference), result.NameParts(row.Event),
+            EffectText.WriteHazardRatio(result, row),
+        ],
+        "The curves pool hospitals that differ, so judge the groups by these ratios. CI: confidence interval.");
 
     private static TextTable? CreateBalanceTable(JobResult result)
     {

@@ -11,6 +11,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.Inference;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -51,7 +52,10 @@ internal sealed class MarginalEffects(FormulaFit main, Treatment treatment, bool
     {
         var estimates = main.Estimate(state);
         var counts = main.Cohort.Read(state);
-        if (main.Model.Spec is { PredictsRisks: true, Event: not null } && !hasWeights && !counts.HasSeveralRows)
+        var isPooled = !result.IsWithinHospitals
+            && !DerivedEffects.HidesTreatment(result, treatment.FindColumns(main.CreateDesign(state)), estimates);
+        var hasCrudeRisks = main.Model.Spec is { PredictsRisks: true, Event: not null } && !counts.HasSeveralRows;
+        if (hasCrudeRisks && isPooled && !hasWeights)
             result = treatment.AddCounts(treatment.WithLabels(result), counts);
         if (state.Find<Predicted>() is not { } predicted || !estimates.HasStandardErrors)
             return result.ExpectEffects().Warn(AnalysisFaults.EstimateMissing,

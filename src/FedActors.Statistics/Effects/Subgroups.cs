@@ -15,6 +15,9 @@ namespace FedActors.Statistics.Effects;
 /// each of its levels. No subgroup changes the main model, or its rows.</summary>
 internal sealed class Subgroups
 {
+    /// <summary>Begins the name of each test.</summary>
+    public const string Interaction = "interaction: ";
+
     private const string Key = Subgroup.Key;
     private const int MaxSubgroups = 20;
 
@@ -111,8 +114,8 @@ internal sealed class Subgroups
         foreach (var (k, subgroup) in _subgroups.Index())
         {
             var (variable, model) = (subgroup.RequestedVariable, subgroup.Model);
-            var sizes = counts.Read(variable, _treatment.Arms).Chunk(_treatment.Arms.Value.Levels.Length)
-                .Select(byArm => byArm.Sum()).ToList();
+            var table = counts.Read(variable, _treatment.Arms).Chunk(_treatment.Arms.Value.Levels.Length).ToList();
+            var sizes = table.ConvertAll(byArm => byArm.Sum());
             var columnByLevel = model.CreateDesign(counts).Columns.Index()
                 .Where(item => item.Item.Term == model.Formula.Terms[^1])
                 .ToDictionary(item => subgroup.Variable.Value.Levels[item.Item.Factors[0].Index], item => item.Index);
@@ -129,13 +132,15 @@ internal sealed class Subgroups
                 rows.Add(CountArms(counts, smallCounts, name, variable, level));
                 result = result.AddEffect(effect).AddLabel(name, labels.GetSubgroupLabel(variable.Value, level));
             }
-            var title = $"interaction: {variable.Name}";
+            var title = Interaction + variable.Name;
             var test = hasReducedFits
                 ? LikelihoodRatios.Test(title, fits[k], fits[_subgroups.Count + k])
                 : TestEquality(title, fits[k], [.. levelColumns]);
             result = result.Add(test)
                 .AddLabel(title, $"Interaction with {labels.GetLabel(variable.Value)}")
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.GetLabel(variable.Value));
+            if (fits[k].Method.ChooseErrors(fits[k].Fit) != StandardErrors.Model)
+                result = HideRareLevels(result, variable, table);
             result = AddWarnings(
                 result, variable, hasMissingValues: sizes.Sum() < counts.Used,
                 lacksEstimate: levelColumns.Exists(position => !fits[k].HasEstimate(position)));
@@ -151,6 +156,22 @@ internal sealed class Subgroups
             var coefficients = fit.ToCoefficients();
             return coefficients.Publish([.. coefficients.Values.Select((_, k) => k == column ? armDistance : 0)], name);
         }
+    }
+
+    // The table has the patients of each level and arm.
+    private static JobResult HideRareLevels(JobResult result, Variable variable, List<double[]> table)
+    {
+        var rule = new SmallCounts(SmallCounts.EnoughForRobustErrors);
+        var names = variable.Value.Levels.Where((_, level) => Array.Exists(table[level], rule.IsSmall))
+            .Select(value => $"{variable.Name}: {value}").ToHashSet();
+        var effects = result.Effects!.Value;
+        if (!effects.Any(effect => names.Contains(effect.Name) && effect.Low is not null))
+            return result;
+        effects = [.. effects.Select(item => names.Contains(item.Name) ? HiddenTerms.RemoveInterval(item) : item)];
+        return (result with { Effects = effects }).HideTests(name => name == Interaction + variable.Name).Warn(
+            AnalysisFaults.FewClusters, $"A level of '{variable.Name}' has no interval, because robust errors need "
+            + $"{SmallCounts.EnoughForRobustErrors} patients in each arm. Merge that level with another.",
+            variable.Name);
     }
 
     private static JobResult AddWarnings(JobResult result, Variable variable, bool hasMissingValues, bool lacksEstimate)

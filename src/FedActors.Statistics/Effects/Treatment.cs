@@ -84,6 +84,11 @@ internal sealed class Treatment
     public int[] ListArms(CohortCounts counts) =>
         [.. counts.Read(Arms).Index().Where(arm => arm.Item > 0).Select(arm => arm.Index)];
 
+    /// <summary>The places of the columns of its main effect.</summary>
+    public List<int> FindColumns(Design design) =>
+        [.. design.Columns.Index().Where(column => column.Item.Term?.Variables is [var only] && only == Variable)
+            .Select(column => column.Index)];
+
     /// <summary>Creates the counterfactual assignment of every patient to one arm.</summary>
     public Assignment Assign(int arm) => new(Variable, Variable.Value.Kind == ValueKind.Number
         ? double.Parse(Arms.Value.Levels[arm], CultureInfo.InvariantCulture)

@@ -12,8 +12,9 @@ public sealed class CoxFamily : RegressionFamily
 {
     public override string Name => "cox";
 
-    public override ModelSpec Bind(Formula formula, FamilyKeys keys) =>
-        new CoxSpec(formula, BindOneEvent(formula), keys.IsBreslow);
+    public override ModelSpec Bind(Formula formula, FamilyKeys keys) => keys.HospitalsAlike
+        ? new PooledCoxSpec(formula, BindOneEvent(formula), keys.IsBreslow)
+        : new CoxSpec(formula, BindOneEvent(formula), keys.IsBreslow);
 
     public override FaultException RefuseNoise() => NoiseFaults.RefuseUnproven(
         "family", "a Cox model, because one patient changes the sums of all others",
@@ -46,14 +47,19 @@ internal class CoxSpec(Formula formula, SurvivalOutcome outcome, bool isBreslow)
         | ModelOptions.Ties | ModelOptions.Imputation | ModelOptions.ByHospital | ModelOptions.Penalty
         | ModelOptions.Times | ModelOptions.Prognosis;
 
+    protected bool IsBreslow => isBreslow;
+
     public override Likelihood CreateLikelihood(Design design) => new CoxLikelihood(design.Columns.Length, isBreslow);
 
     public override IEnumerable<string> Describe(Design design)
     {
-        var strata = string.Join(" and ", Formula.Strata.Select(variable => variable.Name).Prepend("hospital"));
+        var strata = Formula.Strata.Select(variable => variable.Name).ToList();
+        if (Intercept == InterceptKind.EachHospital)
+            strata.Insert(0, "hospital");
+        var stratified = strata.Count == 0 ? "not stratified" : $"stratified by {string.Join(" and ", strata)}";
         var ties = isBreslow ? "Breslow" : "Efron";
         return base.Describe(design)
-            .Prepend($"The model is stratified by {strata}, and uses {ties}'s method for tied times.");
+            .Prepend($"The model is {stratified}, and uses {ties}'s method for tied times.");
     }
 
     public override JobResult AddStatistics(JobResult result, FinishedFit finished) =>

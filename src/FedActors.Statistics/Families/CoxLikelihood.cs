@@ -22,7 +22,7 @@ internal sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[
 }
 
 /// <summary>The <see cref="PartialLikelihood"/> of each hospital.</summary>
-public sealed record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Columns, InterceptKind.EachHospital)
+public record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Columns, InterceptKind.EachHospital)
 {
     // The search begins without any effect.
     public override bool KeepsFirstSums => !IsWide;
@@ -59,5 +59,6 @@ public sealed record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Col
         static double Transform(double time) => time > 0 ? Math.Log(time) : 0;
     }
 
-    private PartialLikelihood Open(PatientTable rows) => new(rows, [.. rows.Outcomes.RiskOrder], IsBreslow);
+    private protected virtual IPartialLikelihood Open(PatientTable rows) =>
+        new PartialLikelihood(rows, [.. rows.Outcomes.RiskOrder], IsBreslow);
 }

@@ -18,6 +18,9 @@ internal sealed class CoxTests(FinishedFit finished)
 {
     public const string Proportional = "proportional hazards";
 
+    /// <summary>The name of the one test of all coefficients that can be robust.</summary>
+    public const string Wald = "Wald";
+
     private const double SignificanceLevel = 0.05;
 
     private readonly int[] _freeColumns =
@@ -60,7 +63,7 @@ internal sealed class CoxTests(FinishedFit finished)
         ResultTest[] tests =
         [
             Significance.TestChiSquare("likelihood ratio", 2 * (atZero.Loss - AtEstimate.Loss), _freeColumns.Length),
-            Estimates.ComputeWaldTest("Wald", _freeColumns),
+            Estimates.ComputeWaldTest(Wald, _freeColumns),
             Significance.TestAllZero(
                 "score", SelectAt(atZero.Gradient, _freeColumns), (i, j) =>
                     atZero.ReadCurvature(_freeColumns[i], _freeColumns[j])),

@@ -25,6 +25,9 @@ internal sealed class FineGrayFamily : RegressionFamily
 
     public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {
+        if (keys.HospitalsAlike)
+            throw SettingFault.Forbid("hospitals-alike", "each hospital of a Fine-Gray model is a stratum with its own "
+                + "censoring. Only family = cox compares hazards across hospitals");
         var outcome = SurvivalOutcome.Bind(formula);
         var status = outcome.Event;
         if (outcome.Start is not null)

@@ -20,6 +20,7 @@ public sealed record FamilyKeys
     public bool Firth { get; init; }
     public int Nagq { get; init; } = DefaultPoints;
     public bool Reml { get; init; } = true;
+    public bool HospitalsAlike { get; init; }
 }
 
 /// <summary>A value of the key <c>family</c>. <see cref="FamilyCatalog"/> finds each class that derives from this one.

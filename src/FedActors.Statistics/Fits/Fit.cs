@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
 
@@ -23,6 +24,10 @@ public sealed record Fit(FitStage Stage)
 
     /// <summary>If a step of the search takes two sums: the first of them.</summary>
     public Derivatives? Pending { get; init; }
+
+    /// <summary>Null unless the search of a Cox model has risk sets that span hospitals.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RiskPool? Pool { get; init; }
 
     /// <summary>The sums at the estimates; null for a fit that has not reached them.</summary>
     public FinalSums? Final { get; init; }

@@ -93,7 +93,7 @@ public sealed record FitMethod(Likelihood Likelihood)
     {
         FitStage.Moments => new MomentsStep(this),
         FitStage.Search => Likelihood.PlanSearch(this, fit),
-        FitStage.Errors => new CovarianceStep(this, fit),
+        FitStage.Errors => Likelihood.PlanErrors(this, fit),
         _ => null,
     };
 

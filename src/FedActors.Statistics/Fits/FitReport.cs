@@ -13,6 +13,9 @@ public sealed record FitRemedies(string Separation, string Unfinished, string En
     /// <summary>Gives a sentence for a term that varies within no hospital.</summary>
     public Func<string> AdviseOnHospitalLevelTerm { get; init; } =
         () => "To publish its effect, fit analysis = regression with (1 | hospital).";
+
+    /// <summary>Completes "If patients of different hospitals are comparable,".</summary>
+    public Func<string> AdviseOnAlikeHospitals { get; init; } = () => "fit a regression with hospitals-alike = true";
 }
 
 /// <summary>Formats the advice to change one key, as in "errors = hc0", including any keys to remove.</summary>

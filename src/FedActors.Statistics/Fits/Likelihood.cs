@@ -14,6 +14,9 @@ public enum InterceptKind
 
     /// <summary>Each hospital has an intercept or a baseline hazard of its own, and keeps it.</summary>
     EachHospital,
+
+    /// <summary>All hospitals have one baseline hazard, which has no parameters.</summary>
+    SharedBaseline,
 }
 
 /// <summary>A row's part in the model without terms. The totals' ratio is that model's mean at an offset of 0.
@@ -82,6 +85,9 @@ public abstract record Likelihood(int Columns, InterceptKind Intercept)
 
     /// <summary>The next sum of the search.</summary>
     public virtual IFitStep PlanSearch(FitMethod method, Fit fit) => new NewtonStep(method, fit);
+
+    /// <summary>The next sum at the estimates.</summary>
+    public virtual IFitStep PlanErrors(FitMethod method, Fit fit) => new CovarianceStep(method, fit);
 
     /// <summary>The totals with a Hessian that leads downhill.</summary>
     public virtual Derivatives Stabilise(Derivatives totals, double[] point) => totals;

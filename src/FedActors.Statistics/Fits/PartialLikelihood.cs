@@ -13,20 +13,32 @@ using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Fits;
 
+/// <summary>One hospital's part of Cox's partial likelihood.</summary>
+internal interface IPartialLikelihood
+{
+    /// <summary>Returns the summed loss, and adds its derivatives to the buffers.</summary>
+    /// <param name="hessian">An upper triangle, or only a diagonal.</param>
+    /// <param name="byTime">How much an event at a time counts in the derivatives; null for once. Source: Grambsch,
+    /// Therneau, Biometrika 1994;81:515.</param>
+    double Add(double[] parameters, Span<double> gradient, Span<double> hessian, Func<double, double>? byTime = null);
+
+    /// <summary>Each patient's part of the gradient. A row's part is a sum over events: (x - mean of the risk set)
+    /// times (expected - observed events).</summary>
+    double[][] ListScores(double[] parameters);
+}
+
 /// <summary>Cox's partial likelihood of some rows of one hospital.</summary>
 /// <param name="rows">Some or all of <see cref="Outcomes.RiskOrder"/>, in that order.</param>
 /// <param name="isBreslow">Whether tied times follow Breslow's method instead of Efron's.</param>
-internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool isBreslow)
+internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool isBreslow) : IPartialLikelihood
 {
     // A variance below this share of the mean square is a rounding error.
     private const double Rounding = 1e-12;
 
     private int Features => patients.Features;
 
-    /// <summary>Returns the summed loss, and adds its derivatives to the buffers that are not empty.</summary>
-    /// <param name="hessian">An upper triangle, or only a diagonal.</param>
-    /// <param name="byTime">How much an event at a time counts in the derivatives; null for once. Source: Grambsch,
-    /// Therneau, Biometrika 1994;81:515.</param>
+    /// <inheritdoc/>
+    /// <remarks>It skips a buffer that is empty.</remarks>
     public double Add(
         double[] parameters, Span<double> gradient, Span<double> hessian, Func<double, double>? byTime = null)
     {
@@ -41,8 +53,6 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
         return loss;
     }
 
-    /// <summary>Each patient's part of the gradient. A row's part is a sum over events: (x - mean of the risk set)
-    /// times (expected - observed events).</summary>
     public double[][] ListScores(double[] parameters)
     {
         var scores = Enumerable.Range(0, patients.Units).Select(_ => new double[Features]).ToArray();

@@ -45,11 +45,12 @@ public static class RegressionFaults
     /// estimates, use <c>training.algorithm = newton</c> without differential privacy.</remedy>
     public static readonly FaultNumber ConvergenceUnknown = new(4088, ExitCode.Done);
 
-    /// <summary>In this regression or exact training result, giving each hospital its own intercept would shift an
-    /// estimate by more than its standard error, or the arms still differ by hospital after propensity weighting. The
-    /// estimate therefore confounds the effect with differences between hospitals.</summary>
-    /// <remedy>Add <c>strata(hospital)</c> to the formula and to the propensity formula. Training jobs have no formula,
-    /// so use a regression for any effects that you publish. Note that odds ratios shift even if hospitals differ only
-    /// in their baseline risk.</remedy>
+    /// <summary>The hospitals differ both in a term and in the outcome, so pooling their patients would confound its
+    /// effect. If that changes the conclusion, a regression or a survival analysis compares patients only within their
+    /// hospital, and an exact training or Firth's regression hides the coefficient. A smaller shift only gets this
+    /// warning, as does a job that has chosen how it treats hospitals.</summary>
+    /// <remedy>Publish the estimate within hospitals, which <c>strata(hospital)</c> in the formula and the propensity
+    /// formula always gives. If patients of different hospitals can be compared directly, write
+    /// <c>hospitals-alike = true</c>.</remedy>
     public static readonly FaultNumber HospitalConfounds = new(4120, ExitCode.Done);
 }

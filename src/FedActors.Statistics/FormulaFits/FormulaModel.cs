@@ -42,6 +42,9 @@ public sealed class FormulaModel
     /// <inheritdoc cref="FitMethod.L2"/>
     public double L2 { get; init; }
 
+    /// <summary>Whether the job states that patients of different hospitals can be compared directly.</summary>
+    public bool HospitalsAlike { get; init; }
+
     public Labels Labels => new(Formula.Binder.Dictionary);
 
     /// <inheritdoc cref="ModelSpec.Outcome"/>
@@ -67,6 +70,7 @@ public sealed class FormulaModel
         HasAutomaticErrors = HasAutomaticErrors,
         Weights = Weights,
         L2 = L2,
+        HospitalsAlike = HospitalsAlike,
     };
 
     /// <summary>In the order of the result.</summary>

@@ -125,7 +125,7 @@ public abstract class ModelSpec(Formula formula)
     /// <param name="terms">The bound formula, or the same with other terms.</param>
     /// <param name="levelsOf">The levels of a category that occur in the design.</param>
     public virtual Design CreateDesign(Formula terms, Func<Variable, ImmutableArray<int>> levelsOf) =>
-        new(terms, hasOtherIntercept: Intercept is InterceptKind.EachHospital or InterceptKind.Thresholds, levelsOf);
+        new(terms, hasOtherIntercept: Intercept is not (InterceptKind.None or InterceptKind.FirstColumn), levelsOf);
 
     /// <summary>The rows of the fit.</summary>
     /// <param name="rows">One for each record.</param>

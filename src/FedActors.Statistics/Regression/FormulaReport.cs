@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
+using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Inference;
@@ -21,10 +22,15 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     /// <summary>Whether a patient has several records.</summary>
     public bool HasSeveralRows { get; init; }
 
-    /// <summary>A term or an outcome with a group that is too small for robust errors; null if there is none.</summary>
-    public string? RareGroup { get; init; }
+    /// <summary>The groups that are too small for robust errors.</summary>
+    public IReadOnlyList<RareGroup> RareGroups { get; init; } = [];
 
     private Estimates Estimates => finished.Estimates;
+
+    private bool HasHospitalTerm => model.Formula.Terms.Any(term => term is { HasHospital: true, Variables.Length: 1 });
+
+    private bool CanCompareHospitals =>
+        !HasHospitalTerm && (model.HospitalsAlike || finished.Method.IsMixed && Estimates.HospitalDf >= 1);
 
     /// <summary>Adds the coefficients, how their errors were computed, and what is doubtful about them.</summary>
     public JobResult AddTerms(JobResult result)
@@ -57,6 +63,41 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         return model.Spec.AddStatistics(result, finished);
     }
 
+    /// <summary>Hides the numbers that rest on too few hospitals or patients. It follows all tests.</summary>
+    public JobResult HideUnfounded(JobResult result)
+    {
+        if (finished.Fit.Final is null)
+            return result;
+        if (!CanCompareHospitals)
+            result = result.HideEstimates(ListCoefficients(ListColumnsOfHospitals()));
+        if (finished.Method.ChooseErrors(finished.Fit) == StandardErrors.Model)
+            return result;
+        var design = finished.Design;
+        var rare = ListCoefficients(
+            [.. design.Columns.Where(column => RareGroups.Any(group => group.Supports(column, design)))]);
+        rare.RemoveAll(item => result.Terms.Any(term => term.Name == item.Name && term.StandardError is null));
+        if (rare.Count == 0)
+            return result;
+        string[] names = [.. rare.Select(coefficient => coefficient.Name)];
+        return result.HideIntervals(rare).HideTests(name => name == CoxTests.Wald).Warn(AnalysisFaults.FewClusters,
+            $"The result has no interval and no p-value for {TruncatedList.Quote(names)}. Robust errors would be far "
+            + $"too small, because a group has fewer than {SmallCounts.EnoughForRobustErrors} patients. Merge rare "
+            + "values, or select more patients.", names);
+    }
+
+    // A multinomial model repeats the columns for each class.
+    private List<Coefficient> ListCoefficients(List<DesignColumn> chosen)
+    {
+        var columns = finished.Design.Columns;
+        return [.. _coefficients.Where((item, k) =>
+            item.Term is not null && chosen.Contains(columns[k % columns.Length]))];
+    }
+
+    // The term hospital describes these very hospitals, so it needs no more of them.
+    private List<DesignColumn> ListColumnsOfHospitals() =>
+        [.. finished.Fit.Moments!.OfHospitals.Select(index => finished.Design.Columns[index])
+            .Where(column => column.Term is { HasHospital: false })];
+
     private JobResult TestTerms(JobResult result)
     {
         var indices = Enumerable.Range(0, _coefficients.Count).ToList();
@@ -67,13 +108,12 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         return result.Explain($"Each term's coefficients were tested jointly with a {test} test.");
     }
 
-    // The term hospital describes these very hospitals, so it needs no more of them.
     private JobResult WarnOfExposures(JobResult result)
     {
         var moments = finished.Fit.Moments!;
         var columns = finished.Design.Columns;
-        var constant = moments.OfHospitals.Select(index => columns[index]).ToList();
-        string[] names = [.. constant.Where(column => column.Term is { HasHospital: false }).Select(Name).Distinct()];
+        var constant = ListColumnsOfHospitals();
+        string[] names = [.. constant.Select(Name).Distinct()];
         if (names.Length == 0)
             return result;
         var text =
@@ -93,15 +133,18 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
     {
         var degreesOfFreedom = Estimates.HospitalDf;
         var oneRow = HasSeveralRows ? " That model needs one row per patient." : "";
-        var hasOwnTerm = model.Formula.Terms.Any(term => term is { HasHospital: true, Variables.Length: 1 });
-        if (hasOwnTerm || finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
+        var alike = $"If patients of different hospitals are comparable, {remedies.AdviseOnAlikeHospitals()}.";
+        if (HasHospitalTerm || finished.Method.Likelihood.Intercept == InterceptKind.EachHospital)
             return "This model compares patients only within their hospital, so it cannot estimate that. "
-                + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow}";
+                + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow} {alike}";
+        if (model.HospitalsAlike)
+            return "Any other difference between them counts as its effect, because the job has hospitals-alike.";
         if (degreesOfFreedom < 1)
-            return "There are too few of them to tell this effect from their other differences. Do not publish it.";
+            return "There are too few of them to tell this effect from their other differences, so it has no "
+                + $"estimate. {alike}";
         if (!finished.Method.IsMixed)
-            return $"The standard errors count patients, and can be far too small. "
-                + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow}";
+            return "Standard errors that count patients would be far too small, so it has no estimate. "
+                + $"{remedies.AdviseOnHospitalLevelTerm()}{oneRow} {alike}";
         if (Estimates.DegreesOfFreedom is not null)
             return $"Its intervals and p-values have {degreesOfFreedom} degrees of freedom.";
         var widening = Significance.Describe("", 0, 1, degreesOfFreedom).High!.Value / Interval.Z975;
@@ -123,10 +166,6 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         if (HasSeveralRows && model.Survival is { Start: null })
             result = result.Warn(AnalysisFaults.EntryTimesMissing,
                 $"Patients have several rows, and each counts as at risk from time 0. {remedies.EntryTimes}");
-        if (errors != StandardErrors.Model && RareGroup is not null)
-            result = result.Warn(AnalysisFaults.FewClusters, $"A group of '{RareGroup}' has fewer than "
-                + $"{SmallCounts.EnoughForRobustErrors} patients. Robust errors can then be far too small.",
-                RareGroup);
         return result;
     }
 }

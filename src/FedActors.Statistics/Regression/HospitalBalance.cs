@@ -6,6 +6,7 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Fits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Regression;
@@ -25,8 +26,11 @@ internal sealed class HospitalBalance(double[] totals)
     // (treated weight)² / (total weight).
     private const int SquaresOffset = 1, TreatedOffset = 2, TreatedSquareOffset = 3, SumsOfArms = 4;
 
-    // Chance explains a chi-square that lies fewer deviations above its mean.
-    private const double ChanceDeviations = 4;
+    // A smaller share of the arm's variance within hospitals is a rounding error.
+    private const double MinWithinShare = 1e-9;
+
+    /// <summary>Whether no hospital has patients in both arms.</summary>
+    public bool AreArmsHospitals => totals[OneArmOffset] + totals[WeightlessOffset] == totals[HospitalsOffset];
 
     /// <param name="rows">Their labels are the arms.</param>
     public static bool HasOneArm(PatientTable rows) =>
@@ -61,17 +65,20 @@ internal sealed class HospitalBalance(double[] totals)
             SmdAfter = ComputeSmd(WeightedOffset)
         };
 
+    /// <summary>Whether the weighted arms differ by hospital, by more than this and by more than chance.</summary>
+    public bool IsUnbalanced(double maxBalancedSmd) => ComputeSmd(WeightedOffset) > maxBalancedSmd
+        && Chance.IsRuledOut(ComputeChiSquare(), totals[HospitalsOffset] - 1);
+
     /// <param name="maxBalancedSmd">The largest standardised difference that needs no warning.</param>
     /// <param name="hasStrata">Whether the propensity model has <c>strata(hospital)</c>.</param>
     public JobResult AddTo(JobResult result, double maxBalancedSmd, bool hasStrata)
     {
-        result = result.Explain("The difference for the hospital refers to each hospital's share of treated patients.");
         if (hasStrata)
             result = result.Explain("In the propensity model, each hospital has its own fixed intercept.");
         if (hasStrata && totals[OneArmOffset] > 0)
             return result.Warn(RegressionFaults.HospitalConfounds, "At some hospitals, all patients are in one arm. No "
                 + "weight can balance these hospitals. Set estimand = overlap, which gives their patients no weight.");
-        if (hasStrata || !(ComputeSmd(WeightedOffset) > maxBalancedSmd) || IsExplainedByChance())
+        if (hasStrata || !IsUnbalanced(maxBalancedSmd))
             return result;
         return result.Warn(RegressionFaults.HospitalConfounds,
             "After weighting, the arms still differ by hospital, so the "
@@ -98,14 +105,14 @@ internal sealed class HospitalBalance(double[] totals)
     {
         var pTreated = totals[block + TreatedOffset] / totals[block];
         var between = ComputeBetweenHospitalFraction(block);
+        if (1 - between < MinWithinShare)
+            return double.NaN;
         return Math.Sqrt(between / (1 - between) / (pTreated * (1 - pTreated)));
     }
 
-    private bool IsExplainedByChance()
+    private double ComputeChiSquare()
     {
-        var degreesOfFreedom = totals[HospitalsOffset] - 1;
         var effectiveSize = totals[WeightedOffset] * totals[WeightedOffset] / totals[WeightedOffset + SquaresOffset];
-        return effectiveSize * ComputeBetweenHospitalFraction(WeightedOffset) <= degreesOfFreedom
-            + ChanceDeviations * Math.Sqrt(2 * degreesOfFreedom);
+        return effectiveSize * ComputeBetweenHospitalFraction(WeightedOffset);
     }
 }

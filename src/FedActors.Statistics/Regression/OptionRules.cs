@@ -92,6 +92,8 @@ internal static class OptionRules
     {
         if (model.Formula.HasRandomIntercept)
             return Formula.RandomIntercept;
+        if (model.Spec.Intercept == InterceptKind.SharedBaseline)
+            return "family = cox and hospitals-alike";
         return job.Firth ? "firth" : $"family = {job.Family}";
     }
 

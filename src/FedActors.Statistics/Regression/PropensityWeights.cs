@@ -3,6 +3,7 @@
 //      t is 1 (ate), e (att) or e (1 - e) (overlap).
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390; Austin, Stuart, Stat. Med. 2015;34:3661 (balance).
 
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -12,6 +13,7 @@ using FedActors.Protocol.Text;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -26,6 +28,11 @@ internal sealed class PropensityWeights : IAnalysis
 {
     // Austin's usual limit for a standardised difference.
     private const double MaxBalancedSmd = 0.1;
+
+    // A variance below this share of the squared mean is a rounding error.
+    private const double MinVariance = 1e-12;
+
+    private const string Key = "propensity.formula";
 
     private static readonly BinomialDistribution Logistic = new();
 
@@ -50,10 +57,41 @@ internal sealed class PropensityWeights : IAnalysis
     /// <summary>The part that must come before this one.</summary>
     public ModelFitStage Fitting { get; }
 
+    /// <summary>Whether weights that leave the hospitals unbalanced count as <see cref="Confounding"/>.</summary>
+    public bool MustBalanceHospitals { get; init; }
+
+    /// <summary>Whether nothing but these weights keeps the hospitals from confounding the result.</summary>
+    public bool IsOnlyAdjustment { get; init; }
+
     public AnalysisLimits Limits { get; } =
         new(MaxRounds: 1) { Sums = ["sums of the inputs among treated and untreated"] };
 
     public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(GetBalanceVectorLength(_model.WidestDesign));
+
+    /// <summary>The model of the treatment. Null if small groups have left no term in it.</summary>
+    /// <exception cref="FaultException">The formula has a fault.</exception>
+    public static FormulaModel? Bind(
+        PropensitySettings settings, DataDictionary dictionary, ModelChanges changes, bool hospitalsAlike)
+    {
+        var formula = Formula.Parse(settings.Formula, Key, dictionary).Change(changes).RequireFixed();
+        if (hospitalsAlike)
+            ComparisonFaults.RequirePooled(formula);
+        var model = new FormulaModel(formula, new BinomialFamily().Bind(formula, new FamilyKeys()))
+        {
+            HospitalsAlike = hospitalsAlike,
+        };
+        var hasLostTerms = model.WidestDesign.Columns.IsEmpty && changes.LeftOut.Any(term => term.Key == Key);
+        return hasLostTerms || changes.LeavesOut(Key, model.Outcome.Name) ? null : model;
+    }
+
+    /// <summary>The settings with an intercept for each hospital, unless they have one.</summary>
+    public static PropensitySettings Stratify(PropensitySettings settings, DataDictionary dictionary)
+    {
+        var formula = Formula.Parse(settings.Formula, Key, dictionary);
+        return RegressionPlan.AdjustsForHospital(formula)
+            ? settings
+            : settings with { Formula = $"{formula.Text} + strata(hospital)" };
+    }
 
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
     public AnalysisState Start(AnalysisState before)
@@ -77,7 +115,10 @@ internal sealed class PropensityWeights : IAnalysis
     {
         var totals = MultiWordEncoding.Read(sum.Totals.AsSpan()) ?? throw Minimiser.CreateScaleFault("large");
         state = state.With(new BalanceTotals(totals));
-        return new HospitalBalance(totals[..HospitalBalance.Length]).FindRemaining()?.AddTo(state, _job) ?? state;
+        var hospitals = new HospitalBalance(totals[..HospitalBalance.Length]);
+        if (!_model.HospitalsAlike)
+            state = CheckHospitals(state, hospitals);
+        return hospitals.FindRemaining()?.AddTo(state, _job) ?? state;
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
@@ -114,7 +155,12 @@ internal sealed class PropensityWeights : IAnalysis
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
                 + "its effective size is below a tenth of its rows. Consider estimand = overlap.");
-        return hospitals.AddTo(result, MaxBalancedSmd, _model.Formula.HasHospitalStrata);
+        result = result.Explain(hospitals.AreArmsHospitals
+            ? "The hospital has no standardised difference, because no hospital has patients in both arms."
+            : "The difference for the hospital refers to each hospital's share of treated patients.");
+        return _model.HospitalsAlike
+            ? result
+            : hospitals.AddTo(result, MaxBalancedSmd, _model.Formula.HasHospitalStrata);
     }
 
     /// <summary>The weight of each record. It stays at the hospital.</summary>
@@ -146,6 +192,25 @@ internal sealed class PropensityWeights : IAnalysis
     private static int GetBalanceVectorLength(Design design) =>
         HospitalBalance.Length + 2 * ArmSums.GetLength(design.Columns.Length);
 
+    private AnalysisState CheckHospitals(AnalysisState state, HospitalBalance hospitals)
+    {
+        const string Alike = "If the propensity model makes patients of different hospitals comparable, write "
+            + "hospitals-alike = true, and remove any strata(hospital).";
+        var treatment = _model.Outcome.Name;
+        if (hospitals.AreArmsHospitals)
+            throw SettingFault.Refuse(ComparisonFaults.ArmsAreHospitals, Key, "No hospital has patients in both arms "
+                + $"of '{treatment}', so any difference between hospitals would pass for its effect.", Alike);
+        if (!MustBalanceHospitals || !hospitals.IsUnbalanced(MaxBalancedSmd))
+            return state;
+        if (!RegressionPlan.AdjustsForHospital(_model.Formula))
+            return state.With(new Confounding([treatment]));
+        if (!IsOnlyAdjustment)
+            return state;
+        throw SettingFault.Refuse(ComparisonFaults.ArmsAreHospitals, Key,
+            $"No weight balances the hospitals, because some have nearly all patients in one arm of '{treatment}'.",
+            $"Set propensity.estimand = overlap. {Alike}");
+    }
+
     private Design CreateDesign(AnalysisState state) => _model.CreateDesign(_cohort.Read(state));
 
     private FitInput CreateInput(AnalysisState state)
@@ -171,7 +236,9 @@ internal sealed class PropensityWeights : IAnalysis
 
     private static BalanceRow Compare(string term, ArmSums untreated, ArmSums treated, int column)
     {
-        var deviation = Math.Sqrt((untreated.Variance(column) + treated.Variance(column)) / 2);
+        var variance = (untreated.Variance(column) + treated.Variance(column)) / 2;
+        var size = Math.Max(Math.Abs(untreated.Mean(column)), Math.Abs(treated.Mean(column)));
+        var deviation = variance > MinVariance * size * size ? Math.Sqrt(variance) : double.NaN;
         return new BalanceRow(term,
             untreated.Mean(column), treated.Mean(column), (treated.Mean(column) - untreated.Mean(column)) / deviation,
             untreated.WeightedMean(column), treated.WeightedMean(column),

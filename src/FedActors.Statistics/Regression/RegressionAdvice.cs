@@ -34,6 +34,20 @@ internal sealed class RegressionAdvice(
             ?? "fit each hospital alone";
     }
 
+    /// <summary>Completes "If patients of different hospitals are comparable,".</summary>
+    public string StateAlikeHospitals()
+    {
+        var asked = Formula;
+        var others = asked with { Terms = asked.Terms.RemoveAll(term => term.HasHospital) };
+        var pooled = new RegressionAdvice(
+            settings with { Formula = others.WriteWith(strata: false, random: false) }, dictionary, check);
+        var change = RegressionPlan.AdjustsForHospital(asked)
+            ? "remove the hospital from job.formula and write hospitals-alike = true"
+            : "write hospitals-alike = true";
+        return pooled.DescribeChange(change, "hospitals-alike", true)
+            ?? "fit family = cox for one cause, with hospitals-alike = true";
+    }
+
     /// <summary>A sentence that says how to estimate an exposure of whole hospitals.</summary>
     public string CountHospitals()
     {

@@ -8,6 +8,7 @@ using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.Imputation;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;
@@ -57,7 +58,11 @@ internal sealed class RegressionJob
         _coefficientSums = new CoefficientSums((original ?? this).Plan.Model, settings.Contrasts);
         Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
-            _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort);
+            _propensity = new PropensityWeights(job, treatment, settings.Propensity!.Estimand, Selection, Cohort)
+            {
+                // Such a model compares patients within their hospital, so that is where the arms must be alike.
+                MustBalanceHospitals = !Plan.ChoosesHospitals && !IsPooled,
+            };
         MainFit = new FormulaFit(job, Plan.Model, Cohort,
             (state, records) => _propensity?.Compute(state, records) ?? Plan.Weights?.Evaluate(records));
         if (imputation is not null)
@@ -87,12 +92,17 @@ internal sealed class RegressionJob
     /// <summary>Null unless a Cox model has times.</summary>
     public BaselineHazardStage? Baseline { get; }
 
-    public RegressionAdvice Advice => new(Settings, Context.Columns, ValidateAlternative);
+    public RegressionAdvice Advice => new(Written ?? Settings, Context.Columns, ValidateAlternative);
+
+    // The settings of the job file, if this job compares within hospitals of its own accord.
+    private RegressionSettings? Written { get => field ?? _original?.Written; init; }
 
     /// <summary>Whether the rows have weights of any kind.</summary>
     public bool HasWeights => Plan.Weights is not null || Plan.Propensity is not null;
 
     private IEnumerable<FormulaModel> Models => Plan.Propensity is null ? [Plan.Model] : [Plan.Model, Plan.Propensity];
+
+    private bool IsPooled => Plan.Model.Spec.Intercept != InterceptKind.EachHospital;
 
     private bool IsPrognostic => Plan.Model.Spec.Allows(ModelOptions.Prognosis);
 
@@ -102,11 +112,66 @@ internal sealed class RegressionJob
 
     private bool HasLostAllTerms => _original is not null && !Plan.HasCoefficients;
 
-    /// <summary>The same job without its small groups.</summary>
-    public RegressionJob WithChanges(ModelChanges changes) =>
+    /// <summary>The whole job. It begins again without a small group, and within hospitals if these confound it.
+    /// </summary>
+    public IAnalysis CreateAnalysis()
+    {
+        var asked = AvoidSmallGroups();
+        return PlanWithinHospitals() is { } within
+            ? new HospitalReplanning(asked, within) { AddPooled = AddPredictions }
+            : asked;
+    }
+
+    /// <summary>The published coefficients, after all fits.</summary>
+    public Coefficients ReadCoefficients(AnalysisState state) =>
+        Imputation?.Pool(state) ?? MainFit.Estimate(state).ToCoefficients();
+
+    private static bool IsTooWide(FormulaModel model)
+    {
+        var likelihood = model.WidestMethod.Likelihood;
+        return likelihood.Parameters + likelihood.CountExtraParameters() >= Derivatives.MaxForHessian;
+    }
+
+    private SmallGroupReplanning AvoidSmallGroups() => new(changes => WithChanges(changes).ListParts());
+
+    private RegressionJob WithChanges(ModelChanges changes) =>
         changes.Recounts == 0 ? this : new RegressionJob(Settings, _family, Context, changes, this);
 
-    public CountedJob CreateAnalysis()
+    // Null if the job has no need of strata, or if its keys allow none. It then hides what the hospitals confound.
+    private SmallGroupReplanning? PlanWithinHospitals()
+    {
+        if (Plan.ChoosesHospitals || !IsPooled && _propensity is null)
+            return null;
+        var within = Settings with
+        {
+            Formula = IsPooled ? $"{Plan.Model.Formula.Text} + strata(hospital)" : Settings.Formula,
+            Propensity = Settings.Propensity is { } own ? PropensityWeights.Stratify(own, Context.Columns) : null,
+            LeaveOneHospitalOut = false,
+        };
+        try
+        {
+            return new RegressionJob(within, _family, Context) { Written = Settings }.AvoidSmallGroups();
+        }
+        catch (FaultException)
+        {
+            return null;
+        }
+    }
+
+    // A patient of another hospital has none of the hospitals' own intercepts, so predictions need the pooled model.
+    private JobResult AddPredictions(AnalysisState state, JobResult result)
+    {
+        if (!IsPooled)
+            return result;
+        var pooled = WithChanges(state.Find<ModelChanges>() ?? ModelChanges.None);
+        result = new RegressionReport(pooled, state).AddPredictor(result);
+        if (result.Score is not null)
+            result = result.Explain("Predictions for new patients come from the model that pools the hospitals. Its "
+                + "coefficients are not effects.");
+        return new AnalysisSequence(pooled.ListValidation()).Finish(state, result);
+    }
+
+    private CountedJob ListParts()
     {
         var limits = Plan.DescribeLimits(_coefficientSums.MaxCells) with
         {
@@ -118,23 +183,16 @@ internal sealed class RegressionJob
         [
             .. ListFits(),
             new PublicationStage(limits, (state, result) => new RegressionReport(this, state).AddTo(result)),
+            .. ListValidation(),
+            .. ListConfounderCheck(),
             .. ListEffects(),
-            new PublicationStage(
-                new AnalysisLimits(0), (state, result) => _coefficientSums.AddTo(result, ReadCoefficients(state))),
+            new PublicationStage(new AnalysisLimits(0), AddContrasts),
             .. ListPrognosis(),
-            .. ListChecks(),
+            .. Settings.ByHospital
+                ? [new PerHospitalFitStage(MainFit, Settings.PatientsPerCoefficient)]
+                : Array.Empty<IAnalysis>(),
             new PublicationStage(new AnalysisLimits(0), KeepLostExposure),
         ]);
-    }
-
-    /// <summary>The published coefficients, after all fits.</summary>
-    public Coefficients ReadCoefficients(AnalysisState state) =>
-        Imputation?.Pool(state) ?? MainFit.Estimate(state).ToCoefficients();
-
-    private static bool IsTooWide(FormulaModel model)
-    {
-        var likelihood = model.WidestMethod.Likelihood;
-        return likelihood.Parameters + likelihood.CountExtraParameters() >= Derivatives.MaxForHessian;
     }
 
     private IEnumerable<IAnalysis> ListFits()
@@ -171,7 +229,9 @@ internal sealed class RegressionJob
     {
         if (!IsPrognostic)
             yield break;
-        yield return new ConcordanceStage(Context, Cohort, ReadCoxFit);
+        // Pairs of patients exist only within a hospital.
+        if (!IsPooled)
+            yield return new ConcordanceStage(Context, Cohort, ReadCoxFit);
         if (Baseline is not null)
             yield return Baseline;
         if (Imputation is not null)
@@ -179,16 +239,35 @@ internal sealed class RegressionJob
                 "The C-index and any baseline hazard apply the pooled coefficients to the first imputation."));
     }
 
-    private IEnumerable<IAnalysis> ListChecks()
+    private IEnumerable<IAnalysis> ListValidation() =>
+        Settings.LeaveOneHospitalOut ? new LeaveOneHospitalOut(this).ListParts() : [];
+
+    private IEnumerable<IAnalysis> ListConfounderCheck()
     {
-        yield return new InterceptCheckStage(Context, ReadFit, Advice.CompareWithinHospitals)
-        {
-            MaxVectorLengths = MainFit.Fitting.MaxVectorLengths,
-        };
-        if (Settings.ByHospital)
-            yield return new PerHospitalFitStage(MainFit, Settings.PatientsPerCoefficient);
-        if (Settings.LeaveOneHospitalOut)
-            yield return new AnalysisSequence(new LeaveOneHospitalOut(this).ListParts());
+        if (!Settings.HospitalsAlike)
+            yield return new InterceptCheckStage(Context, ReadFit, Advice.CompareWithinHospitals)
+            {
+                Widest = Plan.Model.WidestMethod,
+                OnlyWarns = Plan.ChoosesHospitals,
+            };
+    }
+
+    private bool IsExposure(FormulaTerm term)
+    {
+        if ((_treatment?.Variable.Value ?? Plan.Propensity?.Outcome) is not { } treatment)
+            return term.Name == Plan.Model.Formula.Exposure;
+        return term.Variables is [var only] && only.Value.Columns.Intersect(treatment.Columns).Any();
+    }
+
+    private JobResult AddContrasts(AnalysisState state, JobResult result)
+    {
+        var (input, fit, coefficients) = ReadFit(state);
+        var estimates = new Estimates(input.Method, fit);
+        if (_treatment is not null)
+            result = DerivedEffects.FollowTreatment(
+                result, _treatment.FindColumns(MainFit.CreateDesign(state)), estimates);
+        result = DerivedEffects.FollowTests(result, coefficients, estimates);
+        return _coefficientSums.AddTo(result, DerivedEffects.FollowTerms(result, ReadCoefficients(state)));
     }
 
     // The fit that the diagnostics examine. With multiple imputation, the first completed data set is enough to detect
@@ -197,7 +276,7 @@ internal sealed class RegressionJob
     {
         var coefficients = Plan.Model.ListCoefficients(MainFit.CreateDesign(state));
         var (input, fit) = Imputation?.ReadFirst(state) ?? (MainFit.CreateInput(state), MainFit.Fitting.Read(state));
-        return new CheckedFit(input, fit, coefficients);
+        return new CheckedFit(input, fit, coefficients) { IsExposure = IsExposure };
     }
 
     private CoxFit? ReadCoxFit(AnalysisState state)
@@ -215,7 +294,7 @@ internal sealed class RegressionJob
     private void ValidateAlternative(RegressionSettings alternative)
     {
         var family = alternative.Family == Settings.Family ? _family : FamilyCatalog.BuiltIn.Find(alternative.Family);
-        _ = new RegressionJob(alternative, family, Context).CreateAnalysis();
+        _ = new RegressionJob(alternative, family, Context).ListParts();
     }
 
     // The table still has a row for the question that was asked.

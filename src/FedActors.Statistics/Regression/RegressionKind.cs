@@ -4,7 +4,6 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Families;
 using FedActors.Tables.Formulas;
-using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Regression;
 
@@ -83,7 +82,6 @@ public sealed class RegressionKind : AnalysisKind<RegressionSettings>
         var family = Families.Find(settings.Family);
         if (job.HasNoise)
             return NoisyRegression.Create(settings, family, job);
-        var asked = new RegressionJob(settings, family, job);
-        return new SmallGroupReplanning(changes => asked.WithChanges(changes).CreateAnalysis());
+        return new RegressionJob(settings, family, job).CreateAnalysis();
     }
 }

@@ -4,6 +4,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 
@@ -24,6 +25,8 @@ internal sealed class RegressionPlan
         _settings = settings;
         var weights = ReadWeightKind();
         var formula = Formula.Parse(settings.Formula, "formula", dictionary).Change(changes);
+        if (settings.HospitalsAlike)
+            ComparisonFaults.RequirePooled(formula);
         var spec = family.Bind(formula, ReadFamilyKeys());
         var isAutomatic = settings.Errors is null && OptionRules.AllowsRobustErrors(settings, formula, spec);
         Model = new FormulaModel(formula, spec)
@@ -32,12 +35,12 @@ internal sealed class RegressionPlan
             HasAutomaticErrors = isAutomatic,
             Weights = weights,
             L2 = settings.L2,
+            HospitalsAlike = settings.HospitalsAlike,
         };
         if (settings.Weights is { } text)
             Weights = ExpressionText.Read(text, "weights", dictionary);
         if (settings.Propensity is { } propensity)
-            Propensity =
-                BindPropensity(Formula.Parse(propensity.Formula, "propensity.formula", dictionary).Change(changes));
+            Propensity = PropensityWeights.Bind(propensity, dictionary, changes, settings.HospitalsAlike);
         CheckWeights();
         if (!settings.Subgroups.IsEmpty && settings.Effects is null)
             throw SettingFault.Refuse(
@@ -67,6 +70,13 @@ internal sealed class RegressionPlan
         }
     }
 
+    /// <summary>Whether the job has said how it treats hospitals.</summary>
+    public bool ChoosesHospitals => _settings.HospitalsAlike || AdjustsForHospital(Model.Formula);
+
+    /// <summary>Whether a formula has the hospital as strata, as a random intercept or as a term.</summary>
+    public static bool AdjustsForHospital(Formula formula) => formula.HasHospitalStrata || formula.HasRandomIntercept
+        || formula.Terms.Any(term => term is { HasHospital: true, Variables.Length: 1 });
+
     /// <inheritdoc cref="ModelChanges.IsConstant"/>
     public bool IsConstant(Variable variable) => Model.Formula.Changes.IsConstant(variable.Name);
 
@@ -79,15 +89,6 @@ internal sealed class RegressionPlan
         return new AnalysisLimits(MaxRounds: 0) { Work = [work], MaxCells = CellsOfCoefficient * widest + extraCells };
     }
 
-    // Null if small groups have left no term in the propensity model.
-    private static FormulaModel? BindPropensity(Formula formula)
-    {
-        var model = new FormulaModel(formula.RequireFixed(), new BinomialFamily().Bind(formula, new FamilyKeys()));
-        var hasLostTerms =
-            model.WidestDesign.Columns.IsEmpty && formula.Changes.LeftOut.Any(term => term.Key == formula.Key);
-        return hasLostTerms || formula.Changes.LeavesOut(formula.Key, model.Outcome.Name) ? null : model;
-    }
-
     private FamilyKeys ReadFamilyKeys() => new()
     {
         Times = _settings.Times,
@@ -96,6 +97,7 @@ internal sealed class RegressionPlan
         Firth = _settings.Firth,
         Nagq = _settings.Nagq,
         Reml = _settings.Reml,
+        HospitalsAlike = _settings.HospitalsAlike,
     };
 
     private StandardErrors ChooseErrors(RegressionFamily family, ModelSpec spec, bool isAutomatic) =>

@@ -3,6 +3,7 @@ using FedActors.Core.Steps;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -21,18 +22,9 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
 
     public JobResult AddTo(JobResult result)
     {
-        var fit = job.Imputation?.ChooseFit(state) ?? job.MainFit.Fitting.Read(state);
-        var estimates = new Estimates(Model.CreateMethod(_design), fit);
-        var finished = new FinishedFit(_design, estimates, state, job.HasWeights)
-        {
-            Propose = job.Advice.Propose,
-        };
-        var report = new FormulaReport(Model, finished, ListRemedies(finished))
-        {
-            IsPooled = IsPooled,
-            HasSeveralRows = _counts.HasSeveralRows,
-            RareGroup = _counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
-        };
+        var finished = ReadFit();
+        var fit = finished.Fit;
+        var report = CreateReport(finished);
         result = Model.WithLabels(result, _design) with { Methods = [.. result.Methods, .. DescribeModel(finished)] };
         result = report.AddTerms(result);
         if (fit.Final is null)
@@ -43,7 +35,13 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
         if (Model.Formula.Terms.Any(term => term.Variables.Length > 1))
             result = result.Explain("A term that is part of an interaction describes patients whose other variables "
                 + "are at their reference level or 0.");
-        if (!finished.Estimates.IsConverged)
+        return AddPredictor(report.HideUnfounded(result));
+    }
+
+    /// <summary>Adds the model as it predicts for new patients, if it can.</summary>
+    public JobResult AddPredictor(JobResult result)
+    {
+        if (!ReadFit().Estimates.IsConverged)
             return result;
         var values = job.ReadCoefficients(state).Values.Select(value => double.IsNaN(value) ? (double?)null : value);
         result = ScoreText.AddTo(result, Model, _design, [.. values], _counts.ListLevels, job.Context);
@@ -51,6 +49,20 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
             ? result.WithScore(score with { Baseline = job.Baseline?.Read(state) })
             : result;
     }
+
+    private FinishedFit ReadFit()
+    {
+        var fit = job.Imputation?.ChooseFit(state) ?? job.MainFit.Fitting.Read(state);
+        var estimates = new Estimates(Model.CreateMethod(_design), fit);
+        return new FinishedFit(_design, estimates, state, job.HasWeights) { Propose = job.Advice.Propose };
+    }
+
+    private FormulaReport CreateReport(FinishedFit finished) => new(Model, finished, ListRemedies(finished))
+    {
+        IsPooled = IsPooled,
+        HasSeveralRows = _counts.HasSeveralRows,
+        RareGroups = RareGroup.List(_counts, Model.Formula.Key),
+    };
 
     private JobResult WarnOfTreatment(JobResult result)
     {
@@ -68,6 +80,8 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
             + (IsPooled ? "" : " The same model gives the same estimates on the pooled rows.");
         foreach (var sentence in spec.Describe(_design).Concat(Model.DescribeTerms(_counts.ListLevels)))
             yield return sentence;
+        if (Model.HospitalsAlike)
+            yield return HospitalResults.Assumption;
         if (job.Plan.Weights is { } weights)
             yield return $"Rows had the {EnumText.Of(Model.Weights)} weights {Labels.Quote(weights)}.";
     }
@@ -84,6 +98,7 @@ internal sealed class RegressionReport(RegressionJob job, AnalysisState state)
             PenaltyKey: "l2")
         {
             AdviseOnHospitalLevelTerm = job.Advice.CountHospitals,
+            AdviseOnAlikeHospitals = job.Advice.StateAlikeHospitals,
         };
     }
 }

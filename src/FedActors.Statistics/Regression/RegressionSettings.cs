@@ -146,7 +146,7 @@ public sealed record RegressionSettings(
     }
 }
 
-/// <summary>The section <c>propensity</c> of a regression.</summary>
+/// <summary>The section <c>propensity</c> of a regression, or of survival curves.</summary>
 public sealed record PropensitySettings(
     [Setting("The logistic regression of the treatment. Its fit gives each row a weight.",
         Example = "\"arm ~ age + sex\"")]

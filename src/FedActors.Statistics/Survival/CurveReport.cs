@@ -185,9 +185,10 @@ internal sealed class CurveReport
         var names = nonEmptyGroups.Where(group => _groups[group].Steps.IsEmpty).Select(_survival.GetGroupName).ToList();
         if (names.Count == 0)
             return result;
+        var test = _survival.IsTestStratified ? "includes its patients" : "leaves its patients out";
         return result.Warn(
             AnalysisFaults.EstimateMissing, $"A group of fewer than {MinimumCount} patients has no curve and "
-            + $"no median: {TruncatedList.Quote(names)}. The log-rank test includes its patients. "
+            + $"no median: {TruncatedList.Quote(names)}. The log-rank test {test}. "
             + SmallCounts.Remedies,
             _survival.ListTerms());
     }
@@ -204,12 +205,15 @@ internal sealed class CurveReport
 
     private IEnumerable<string> DescribeMethods()
     {
-        var estimator = _survival.Causes == 1
-            ? "Survival was estimated by Kaplan-Meier, with Greenwood's standard errors"
-            : "The cumulative incidence of each cause was estimated by Aalen-Johansen, "
-                + "with delta-method standard errors";
-        yield return $"{estimator} and pointwise 95% intervals on the logarithmic scale. The curves pool the patients "
-            + "of all hospitals.";
+        var (estimator, errors) = _survival.Causes == 1
+            ? ("Survival was estimated by Kaplan-Meier", "Greenwood's")
+            : ("The cumulative incidence of each cause was estimated by Aalen-Johansen", "delta-method");
+        if (_survival.HasWeights)
+            errors = "propensity weights, robust (infinitesimal jackknife)";
+        yield return $"{estimator}, with {errors} standard errors and pointwise 95% intervals on the logarithmic "
+            + "scale. The curves pool the patients of all hospitals.";
+        if (_survival.HasWeights)
+            yield return "The numbers at risk count patients, without their weights.";
         var subject = _survival.Causes == 1 ? "survival" : "time to the first event of any cause";
         yield return $"The median {subject} and its interval are the times at which the Kaplan-Meier curve and its "
             + "band reach 0.5.";

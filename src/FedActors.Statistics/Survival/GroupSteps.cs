@@ -5,7 +5,14 @@ namespace FedActors.Statistics.Survival;
 /// <summary>Patients of one group who leave at the same time, for the same cause.</summary>
 /// <param name="Cause">0 for censored patients.</param>
 /// <param name="IsExact">False if the search has not told their times apart.</param>
-internal sealed record TimeStep(double Time, int Cause, double Patients, bool IsExact);
+internal sealed record TimeStep(double Time, int Cause, double Patients, bool IsExact)
+{
+    /// <summary>The sum of the patients' weights.</summary>
+    public double Weight { get; init; } = Patients;
+
+    /// <summary>The sum of their squared weights.</summary>
+    public double Squares { get; init; } = Patients;
+}
 
 /// <summary>The follow-up of one group.</summary>
 /// <param name="Patients">All of the group.</param>

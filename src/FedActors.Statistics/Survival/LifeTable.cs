@@ -2,8 +2,8 @@ using FedActors.Statistics.Inference;
 
 //  Kaplan-Meier and Aalen-Johansen
 //      As in R, a patient who is censored at the time of an event is at risk of it.
-//  Error:    the delta method for each time's multinomial counts. For one cause, this is Greenwood's formula. It
-//            equals the infinitesimal jackknife of R's survfit.
+//  Error:    the infinitesimal jackknife of R's survfit, which is robust for weights. For one cause and no weights,
+//            it equals Greenwood's formula. Patients who leave together have one influence per unit of weight.
 //  Source:   Kaplan, Meier, JASA 1958;53:457; Aalen, Johansen, Scand. J. Stat. 1978;5:141; R's survmean.
 
 namespace FedActors.Statistics.Survival;
@@ -32,19 +32,22 @@ internal sealed class LifeTable
 
     public LifeTable(GroupSteps group, int causes)
     {
-        var atRisk = group.Patients;
-        var survival = 1.0;
-        foreach (var steps in group.Steps.GroupBy(step => step.Time))
+        var later = new Moment(Time: 0, Leaving: [], Squares: [], AtRisk: 0, LaterSquares: 0);
+        foreach (var steps in group.Steps.GroupBy(step => step.Time).Reverse())
         {
             var leaving = new double[1 + causes];
+            var squares = new double[1 + causes];
             foreach (var step in steps)
-                leaving[step.Cause] += step.Patients;
-            var moment = new Moment(steps.Key, leaving, atRisk, survival);
-            if (moment.Hazard > 0)
-                _moments.Add(moment);
-            atRisk -= leaving.Sum();
-            survival *= 1 - moment.Hazard;
+            {
+                leaving[step.Cause] += step.Weight;
+                squares[step.Cause] += step.Squares;
+            }
+            later = new Moment(
+                steps.Key, leaving, squares, later.AtRisk + leaving.Sum(), later.LaterSquares + later.Squares.Sum());
+            if (later.AtRisk > 0)
+                _moments.Add(later);
         }
+        _moments.Reverse();
     }
 
     /// <summary>The first time at which a curve reaches one half; NaN if it never does. If it stays at one half, this
@@ -63,12 +66,13 @@ internal sealed class LifeTable
     public IEnumerable<CurveValue> TraceSurvival()
     {
         yield return new CurveValue(double.NegativeInfinity, Probability: 1, StandardError: 0);
-        var greenwood = 0.0;
+        var walk = new Walk();
         foreach (var moment in _moments)
         {
-            greenwood += moment.Greenwood;
-            var share = moment.SurvivalBefore * (1 - moment.Hazard);
-            yield return new CurveValue(moment.Time, share, share > 0 ? share * Math.Sqrt(greenwood) : double.NaN);
+            walk.Leave(moment, cause: 0);
+            var error = walk.Survival > 0 ? Math.Sqrt(walk.SurvivalVariance) : double.NaN;
+            if (moment.Hazard > 0)
+                yield return new CurveValue(moment.Time, walk.Survival, error);
         }
     }
 
@@ -76,41 +80,84 @@ internal sealed class LifeTable
     public IEnumerable<CurveValue> TraceIncidence(int cause)
     {
         yield return new CurveValue(double.NegativeInfinity, Probability: 0, StandardError: 0);
-
-        // An event of any cause prevents later ones. So the variance is a polynomial of the later incidence.
-        double share = 0, constant = 0, linear = 0, square = 0;
+        var walk = new Walk();
         foreach (var moment in _moments)
         {
-            var own = moment.Leaving[cause] / moment.AtRisk;
-            var rise = moment.SurvivalBefore * own;
-            constant += rise * (linear + rise * square) + moment.SurvivalBefore * rise * (1 - own) / moment.AtRisk;
-            linear += 2 * rise * (square - 1 / moment.AtRisk);
-            square += moment.Greenwood;
-            share += rise;
-            yield return new CurveValue(moment.Time, share, Math.Sqrt(Math.Max(0, constant)));
+            walk.Leave(moment, cause);
+            if (moment.Hazard > 0)
+                yield return new CurveValue(moment.Time, walk.Total, Math.Sqrt(walk.TotalVariance));
         }
     }
 
     /// <summary>As in R, a curve that ends earlier keeps its last value.</summary>
     public CurveArea Integrate(double end)
     {
-        var moments = _moments.FindAll(moment => moment.Time <= end);
-        double area = 0, variance = 0, until = end;
-        foreach (var moment in Enumerable.Reverse(moments))
+        var walk = new Walk();
+        var time = 0.0;
+        foreach (var moment in _moments.TakeWhile(moment => moment.Time <= end))
         {
-            area += moment.SurvivalBefore * (1 - moment.Hazard) * (until - moment.Time);
-            variance += moment.Greenwood * area * area;
-            until = moment.Time;
+            walk.AddSurvival(moment.Time - time);
+            walk.Leave(moment, cause: 0);
+            time = moment.Time;
         }
-        return new CurveArea(area + until, variance);
+        walk.AddSurvival(end - time);
+        return new CurveArea(walk.Total, walk.TotalVariance);
     }
 
-    /// <param name="Leaving">The censored patients, and then those of each cause.</param>
-    /// <param name="SurvivalBefore">The share without any event before this time.</param>
-    private sealed record Moment(double Time, double[] Leaving, double AtRisk, double SurvivalBefore)
+    /// <param name="Leaving">The weight of the censored patients, and then that of each cause.</param>
+    /// <param name="Squares">The same for the squared weights.</param>
+    /// <param name="LaterSquares">The squared weights of the patients who stay.</param>
+    private sealed record Moment(double Time, double[] Leaving, double[] Squares, double AtRisk, double LaterSquares)
     {
-        public double Hazard { get; } = Leaving.Skip(1).Sum() / AtRisk;
+        public double Hazard => Leaving.Skip(1).Sum() / AtRisk;
+    }
 
-        public double Greenwood => Hazard < 1 ? Hazard / (AtRisk * (1 - Hazard)) : 0;
+    // Follows the survival through time, and a total to which it adds: an incidence, or an area.
+    private sealed class Walk
+    {
+        // The influences of a patient who is still at risk, and the squared weights of those patients.
+        private double _onSurvival, _onTotal, _squares;
+
+        // The sums of the products of the influences of those who have left.
+        private double _leftSurvival, _leftBoth, _leftTotal;
+
+        public double Survival { get; private set; } = 1;
+
+        public double Total { get; private set; }
+
+        public double SurvivalVariance => _leftSurvival + _squares * _onSurvival * _onSurvival;
+
+        public double TotalVariance => Math.Max(0, _leftTotal + _squares * _onTotal * _onTotal);
+
+        public void AddSurvival(double factor)
+        {
+            Total += factor * Survival;
+            _onTotal += factor * _onSurvival;
+            _leftTotal += factor * (2 * _leftBoth + factor * _leftSurvival);
+            _leftBoth += factor * _leftSurvival;
+        }
+
+        /// <param name="cause">The one whose incidence is the total; 0 for none.</param>
+        public void Leave(Moment moment, int cause)
+        {
+            var own = cause > 0 ? moment.Leaving[cause] / moment.AtRisk : 0;
+            var stays = 1 - moment.Hazard;
+            var ofOne = Survival / moment.AtRisk;
+            AddSurvival(own);
+            Survival *= stays;
+            _leftSurvival *= stays * stays;
+            _leftBoth *= stays;
+            _onSurvival = stays * _onSurvival + ofOne * moment.Hazard;
+            _onTotal -= ofOne * own;
+            _squares = moment.LaterSquares;
+            foreach (var (ending, squares) in moment.Squares.Index())
+            {
+                var onSurvival = ending > 0 ? _onSurvival - ofOne : _onSurvival;
+                var onTotal = ending > 0 && ending == cause ? _onTotal + ofOne : _onTotal;
+                _leftSurvival += squares * onSurvival * onSurvival;
+                _leftBoth += squares * onSurvival * onTotal;
+                _leftTotal += squares * onTotal * onTotal;
+            }
+        }
     }
 }

@@ -9,14 +9,18 @@ using FedActors.Tables.Questions;
 
 //  The stratified log-rank test
 //      Each hospital is a stratum. It compares its own patients at each time of an event, and sends only the totals.
+//      With hospitals-alike or with weights, the test follows from the steps of the pooled curves instead.
 //  Source:   Mantel, Cancer Chemother. Rep. 1966;50:163; R's survdiff.
 
 namespace FedActors.Statistics.Survival;
 
 /// <summary>One sum gives the test for each cause. It holds no time of an event.</summary>
-internal sealed class LogRank(SurvivalJob survival) : IAnalysis
+internal sealed class LogRank(SurvivalJob survival, TimeSearch search) : IAnalysis
 {
-    public AnalysisLimits Limits { get; } = new(MaxRounds: 1) { Sums = ["observed and expected events in each group"] };
+    /// <inheritdoc cref="AnalysisLimits.Sums"/>
+    public const string Sums = "observed and expected events in each group";
+
+    public AnalysisLimits Limits { get; } = survival.IsTestStratified ? new(MaxRounds: 1) { Sums = [Sums] } : new(0);
 
     public MaxVectorLengths MaxVectorLengths => MaxVectorLengths.ForReals(survival.Causes * CauseLength);
 
@@ -25,7 +29,7 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
     // For one cause: observed events, expected events, and the covariance of their differences.
     private int CauseLength => 2 * Groups + PackedSymmetricMatrix.Length(Groups);
 
-    public Step? NextStep(AnalysisState state) => state.Sums > 0
+    public Step? NextStep(AnalysisState state) => state.Sums >= Limits.MaxRounds
         ? null
         : new SumStep("log-rank", survival.Context, TableQuestion.AskForReals(survival.Causes * CauseLength, Sum));
 
@@ -34,16 +38,37 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
+        result = survival.HasWeights ? AddWeightedTests(state, result) : AddTests(state, result);
+        return survival.Causes == 1
+            ? result
+            : result.Explain("For each cause, it compares the cause-specific hazards. It is not Gray's test.");
+    }
+
+    private string NameTest(int cause) =>
+        survival.Causes > 1 ? $"log-rank: {survival.GetCauseName(cause)}" : "log-rank";
+
+    private JobResult AddWeightedTests(AnalysisState state, JobResult result)
+    {
+        foreach (var cause in survival.ListCauses(state))
+            result = result.Add(WeightedLogRank.Test(NameTest(cause), search.Read(state), cause));
+        return result.Explain("Groups were compared by the weighted log-rank test with a robust variance, without "
+            + "strata. It uses the exact times, and the whole follow-up.");
+    }
+
+    private JobResult AddTests(AnalysisState state, JobResult result)
+    {
         var small = result.SmallCounts;
         var patients = survival.CountGroups(state);
-        var groups = Enumerable.Range(0, Groups).Where(group => patients[group] > 0).ToList();
+        var fewest = survival.IsTestStratified ? 1 : Math.Max(1, survival.Context.MinimumCount);
+        var groups = Enumerable.Range(0, Groups).Where(group => patients[group] >= fewest).ToList();
+        var all = state.Find<LogRankTotals>()?.Numbers ?? Sum(RiskSet.List(search.Read(state)));
         var rows = new List<LogRankRow>();
         foreach (var cause in survival.ListCauses(state))
         {
-            var totals = state.Find<LogRankTotals>()!.Numbers[((cause - 1) * CauseLength)..];
+            var totals = all[((cause - 1) * CauseLength)..];
             var observed = totals[..Groups];
             var expected = totals[Groups..(2 * Groups)];
-            var name = survival.Causes > 1 ? $"log-rank: {survival.GetCauseName(cause)}" : "log-rank";
+            var name = NameTest(cause);
             var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
                 (i, j) => totals[2 * Groups + PackedSymmetricMatrix.Locate(Groups, i, j)]);
             result = result.Add(test);
@@ -65,47 +90,41 @@ internal sealed class LogRank(SurvivalJob survival) : IAnalysis
         }
         var strata =
             string.Join(" and ", survival.Formula.Strata.Select(variable => variable.Name).Prepend("hospital"));
-        result = result.Add(LogRankRow.Table.Write(rows))
-            .Explain($"Groups were compared by the log-rank test, stratified by {strata}. It uses the exact times, "
+        var stratified = survival.IsTestStratified ? $"stratified by {strata}" : "without strata";
+        return result.Add(LogRankRow.Table.Write(rows))
+            .Explain($"Groups were compared by the log-rank test, {stratified}. It uses the exact times, "
                 + "and the whole follow-up.");
-        return survival.Causes == 1
-            ? result
-            : result.Explain("For each cause, it compares the cause-specific hazards. It is not Gray's test.");
     }
 
     private double[] Sum(JobPatients patients)
     {
         var records = survival.Selection.Apply(patients);
-        var times = survival.Outcome.Time.Evaluate(records);
-        var causes = survival.Outcome.Event.Evaluate(records);
-        var groups = survival.FindGroups(records);
-        var strata = Strata.Number(survival.Formula.Strata, records);
+        var strata = survival.ListSteps(records).Zip(Strata.Number(survival.Formula.Strata, records))
+            .GroupBy(item => item.Second, item => item.First);
+        return Sum(strata.SelectMany(steps => RiskSet.List(steps, Groups)));
+    }
+
+    private double[] Sum(IEnumerable<RiskSet> sets)
+    {
         var sums = new double[survival.Causes * CauseLength];
-        foreach (var stratum in Enumerable.Range(0, times.Length).GroupBy(i => strata[i]))
+        foreach (var set in sets)
         {
-            var atRisk = new double[Groups];
-            foreach (var tie in stratum.GroupBy(i => times[i]).OrderByDescending(tie => tie.Key))
-            {
-                foreach (var i in tie)
-                    atRisk[groups[i]]++;
-                foreach (var events in tie.Where(i => causes[i] > 0).GroupBy(i => (int)causes[i], i => groups[i]))
-                    AddEvents([.. events], atRisk, sums.AsSpan((events.Key - 1) * CauseLength, CauseLength));
-            }
+            foreach (var cause in set.Leaving.Select(item => item.Step.Cause).Except([0]))
+                AddEvents(set.SumEvents(cause), set.AtRisk, sums.AsSpan((cause - 1) * CauseLength, CauseLength));
         }
         return sums;
     }
 
     // The events of one time fall into the groups like a draw without replacement.
-    private void AddEvents(int[] groupsOfEvents, double[] atRisk, Span<double> sums)
+    private void AddEvents(double[] eventsByGroup, double[] atRisk, Span<double> sums)
     {
         var all = atRisk.Sum();
-        var events = groupsOfEvents.Length;
+        var events = eventsByGroup.Sum();
         var spread = events * (all - events) / Math.Max(1, all - 1);
-        foreach (var group in groupsOfEvents)
-            sums[group]++;
         for (var i = 0; i < Groups; i++)
         {
             var share = atRisk[i] / all;
+            sums[i] += eventsByGroup[i];
             sums[Groups + i] += events * share;
             for (var j = i; j < Groups; j++)
                 sums[2 * Groups + PackedSymmetricMatrix.Locate(

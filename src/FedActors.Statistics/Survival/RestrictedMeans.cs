@@ -19,7 +19,8 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
 
     public long MaxCells => CellsOfGroup * survival.Groups;
 
-    public JobResult AddTo(JobResult result, List<GroupSteps> all)
+    /// <param name="isConfounded">Whether differences between the curves are those of their hospitals.</param>
+    public JobResult AddTo(JobResult result, List<GroupSteps> all, bool isConfounded)
     {
         var groups = Enumerable.Range(0, all.Count).Where(group => !all[group].Steps.IsEmpty).ToList();
         var tables = all.ConvertAll(steps => new LifeTable(steps, causes: 1));
@@ -35,7 +36,8 @@ internal sealed class RestrictedMeans(SurvivalJob survival, double end)
         {
             var factors = Coefficients.CreateUnitContrast(group, all.Count);
             factors[groups[0]] = -1;
-            result = result.AddEffect(means.Publish(factors, $"difference:{survival.GetLevelNames(group)}"));
+            var name = $"difference:{survival.GetLevelNames(group)}";
+            result = result.AddEffect(isConfounded ? JobResult.Term.Hide(name) : means.Publish(factors, name));
         }
         result = result.AddLabel(ResultRoles.Horizon, NumberText.Of(end))
             .Explain($"The restricted mean is the area under the Kaplan-Meier curve up to {NumberText.Of(end)}.");

@@ -2,7 +2,13 @@ using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
+using FedActors.Statistics.Fits;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.NoisySums;
+using FedActors.Statistics.Regression;
+using FedActors.Statistics.Times;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -18,13 +24,25 @@ internal sealed class SurvivalJob
     private const string Key = "formula";
     private const int MaxGroups = 50;
 
+    // Two means and their standardised difference, before and after weighting.
+    private const int BalanceCells = 6;
+
+    private readonly SurvivalSettings _settings;
     private readonly Grouping _grouping;
+    private readonly FormulaModel? _propensity;
     // The time horizon of the restricted mean survival time; null if the job does not request it.
     private readonly double? _rmean;
 
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
     public SurvivalJob(SurvivalSettings settings, JobContext job)
+        : this(settings, job, ModelChanges.None)
     {
+    }
+
+    /// <param name="changes">What small groups have taken from the propensity model.</param>
+    private SurvivalJob(SurvivalSettings settings, JobContext job, ModelChanges changes)
+    {
+        _settings = settings;
         Context = job;
         Formula = Formula.Parse(settings.Formula, Key, job.Columns).RequireFixed();
         Outcome = SurvivalOutcome.Bind(Formula);
@@ -43,6 +61,9 @@ internal sealed class SurvivalJob
             throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
         if (!settings.Times.IsEmpty)
             Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
+        if (settings.Propensity is { } propensity)
+            _propensity = PropensityWeights.Bind(propensity, job.Columns, changes, settings.HospitalsAlike);
+        CheckComparison();
         SelectRows();
         Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts };
     }
@@ -73,43 +94,36 @@ internal sealed class SurvivalJob
     public IAnalysis Description =>
         new PublicationStage(new(MaxRounds: 0) { Work = ["compares survival"] }, Describe);
 
+    public bool HasWeights => _propensity is not null;
+
+    /// <summary>Whether the log-rank test compares patients only within their hospital.</summary>
+    public bool IsTestStratified => !_settings.HospitalsAlike && !HasWeights;
+
     private Variable Status => new(Outcome.Event);
 
     /// <summary>The job without differential privacy.</summary>
-    public AnalysisSequence CreateAnalysis()
+    public IAnalysis CreateAnalysis()
     {
-        var search = new TimeSearch(this);
-        var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
-        var limits = CurveReport.DescribeLimits(this);
-        List<IAnalysis> parts =
-        [
-            Cohort, new DataCheckStage(Context, Cohort), Description, search,
-            new PublicationStage(limits with { MaxCells = Math.Max(limits.MaxCells, means?.MaxCells ?? 0) }, Publish),
-        ];
-        if (Groups > 1)
-            parts.Add(new LogRank(this));
-        return new AnalysisSequence(parts);
+        if (_settings.Propensity is not { } asked)
+            return new AnalysisSequence([Cohort, .. ListParts().Rest]);
+        var within = _settings with { Propensity = PropensityWeights.Stratify(asked, Context.Columns) };
+        return _settings.HospitalsAlike || within.Propensity == asked
+            ? AvoidSmallGroups()
+            : new HospitalReplanning(AvoidSmallGroups(), new SurvivalJob(within, Context).AvoidSmallGroups());
+    }
 
-        JobResult Publish(AnalysisState state, JobResult result)
-        {
-            var groups = search.Read(state);
-            result = new CurveReport(this, groups).AddTo(result);
-            if (Groups > 1)
-                result = result.Explain("The job did not check whether the hospital is a confounder of the curves' "
-                    + "differences.");
-            return means?.AddTo(result, groups) ?? result;
-        }
+    /// <summary>Each record with its group.</summary>
+    public List<(int Group, TimeStep Step)> ListSteps(PatientRecords records)
+    {
+        var causes = Outcome.Event.Evaluate(records);
+        var times = Outcome.Time.Evaluate(records);
+        return [.. FindGroups(records).Select(
+            (group, i) => (group, new TimeStep(times[i], (int)causes[i], Patients: 1, IsExact: true)))];
     }
 
     /// <summary>One hospital's patients. Each group has one series for each of the <see cref="Classes"/>.</summary>
-    public IEnumerable<TimedPatient> ListSeries(JobPatients patients)
-    {
-        var records = Selection.Apply(patients);
-        var causes = Outcome.Event.Evaluate(records);
-        var times = Outcome.Time.Evaluate(records);
-        return FindGroups(records)
-            .Select((group, i) => new TimedPatient(group * Classes + (int)causes[i], TimedPatient.ToTick(times[i])));
-    }
+    public IEnumerable<TimedPatient> ListSeries(JobPatients patients) => ListSteps(Selection.Apply(patients))
+        .Select(item => new TimedPatient(item.Group * Classes + item.Step.Cause, TimedPatient.ToTick(item.Step.Time)));
 
     /// <summary>The patients of each series of <see cref="ListSeries"/>.</summary>
     public double[] CountSeries(AnalysisState state) => Cohort.Read(state).Read([.. _grouping.Variables, Status]);
@@ -182,6 +196,72 @@ internal sealed class SurvivalJob
         return new Variable(Formula.Binder.MakeCategory(variable.Value, variable.At));
     }
 
+    private void CheckComparison()
+    {
+        if (_settings.HospitalsAlike)
+            ComparisonFaults.RequirePooled(Formula);
+        if (!IsTestStratified && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
+            throw Formula.Refuse("With hospitals-alike or propensity, the log-rank test has no strata.",
+                "Remove strata(). To adjust for its column, add that to job.propensity.formula.");
+        if (_propensity is null)
+            return;
+        if (Context.HasNoise)
+            throw NoiseFaults.RefuseUnproven("propensity", "weighted curves", "Remove the section.");
+        var treatment = _propensity.Outcome;
+        if (!_grouping.Variables.Any(variable => variable.Value.Columns.Intersect(treatment.Columns).Any()))
+            throw Formula.Refuse($"The weights balance the arms of '{treatment.Name}', but the curves do not compare "
+                + "these.", $"Add {treatment.Name} to the formula.");
+    }
+
+    private SmallGroupReplanning AvoidSmallGroups() => new(changes =>
+        (changes.Recounts == 0 ? this : new SurvivalJob(_settings, Context, changes)).ListParts());
+
+    private CountedJob ListParts()
+    {
+        var search = new TimeSearch(this);
+        var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
+        var limits = CurveReport.DescribeLimits(this);
+        var comparesHospitals = _grouping.Variables.Any(variable => variable.Value.Columns.Any(StudyPlan.IsHospital));
+        var comparison =
+            Groups > 1 && IsTestStratified && !comparesHospitals ? new HospitalComparison(this, search) : null;
+        IAnalysis?[] parts =
+        [
+            new DataCheckStage(Context, Cohort), Description, .. ListSearches(search),
+            new PublicationStage(limits with { MaxCells = Math.Max(limits.MaxCells, means?.MaxCells ?? 0) }, Publish),
+            Groups > 1 ? new LogRank(this, search) : null, comparison,
+        ];
+        return new CountedJob(Cohort, parts.OfType<IAnalysis>());
+
+        JobResult Publish(AnalysisState state, JobResult result)
+        {
+            var groups = search.Read(state);
+            result = new CurveReport(this, groups).AddTo(result);
+            return means?.AddTo(result, groups, comparison?.IsConfounded(state) == true) ?? result;
+        }
+    }
+
+    private IEnumerable<IAnalysis> ListSearches(TimeSearch search)
+    {
+        if (_propensity is null)
+            return [search];
+        var weights = new PropensityWeights(Context, _propensity, _settings.Propensity!.Estimand, Selection, Cohort)
+        {
+            MustBalanceHospitals = true,
+            IsOnlyAdjustment = true,
+        };
+        var limits = new AnalysisLimits(MaxRounds: 0)
+        {
+            Work = ["fits a propensity model"],
+            PatientsPerCoefficient = EventsPerVariableRule.DefaultPatients,
+            MaxCells = BalanceCells * (1 + _propensity.WidestDesign.Columns.Length),
+        };
+        return
+        [
+            new PublicationStage(limits, (_, result) => result), weights.Fitting, weights, search,
+            new StepWeights(this, weights),
+        ];
+    }
+
     private void SelectRows()
     {
         var variables = _grouping.Variables.Concat(Formula.Strata).ToList();
@@ -191,6 +271,7 @@ internal sealed class SurvivalJob
         Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Counted });
         Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Counted });
         Selection.Causes = Causes > 1 ? Status : null;
+        _propensity?.AddTo(Selection);
     }
 
     private void CheckCounts(CohortCounts counts)
@@ -199,6 +280,9 @@ internal sealed class SurvivalJob
         if (new SmallCounts(minimum).IsSmall(counts.WithEvent))
             throw SmallGroupRule.RefuseOutcome(
                 $"Fewer than {minimum} patients have an event in '{Status.Name}'.", $"job.{Key}", minimum);
+        if (_propensity is not null)
+            EventsPerVariableRule.Check(_propensity.CreateDesign(counts).Columns.Length, counts.Used,
+                EventsPerVariableRule.DefaultPatients, $"job.{_propensity.Formula.Key}");
         if (counts.HasSeveralRows)
             throw new FaultException(new Fault(AnalysisFaults.EntryTimesMissing,
                 "Some patients have several rows, but a survival curve needs one row for each patient.", "job.where",
@@ -211,6 +295,8 @@ internal sealed class SurvivalJob
         result = AddNames(result) with { Formula = Formula.Text };
         result = result.Explain(
             $"The time was {Labels.Quote(Outcome.Time)}. Patients with {GetCauseName(0)} counted as censored.");
+        if (_settings.HospitalsAlike)
+            result = result.Explain(HospitalResults.Assumption);
         if (Groups == 1 && (Formula.HasHospitalStrata || !Formula.Strata.IsEmpty))
             result = result.Warn(AnalysisFaults.EstimateMissing,
                 "strata() only affects the test between groups, and this "

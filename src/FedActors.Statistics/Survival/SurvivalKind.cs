@@ -12,7 +12,7 @@ public sealed class SurvivalKind : AnalysisKind<SurvivalSettings>
 
     public override string Summary => "Compares the survival of groups: curves, and the log-rank test.";
 
-    public override int Revision => 4;
+    public override int Revision => 5;
 
     protected override bool AllowsNoise => true;
 

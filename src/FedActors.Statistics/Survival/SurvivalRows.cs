@@ -42,3 +42,11 @@ public sealed record LogRankRow(
 {
     public static TableSchema<LogRankRow> Table { get; } = new("log-rank");
 }
+
+/// <summary>The hazard of a group against that of the first, within hospitals, with its 95% interval. A result has
+/// these rows only if its pooled curves would mislead. NaN if no hospital can compare the two.</summary>
+public sealed record HazardRatioRow(
+    string Group, string Reference, string Event, double HazardRatio, double Low, double High)
+{
+    public static TableSchema<HazardRatioRow> Table { get; } = new("within-hospitals");
+}

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Protocol.Settings;
+using FedActors.Statistics.Regression;
 
 namespace FedActors.Statistics.Survival;
 
@@ -25,4 +26,7 @@ public sealed record SurvivalSettings(
         + "the log-rank test is not stratified by hospital.")]
     [Caption("Compares patients across hospitals")]
     public bool HospitalsAlike { get; init; }
+
+    /// <summary>Null without propensity weights.</summary>
+    public PropensitySettings? Propensity { get; init; }
 }

@@ -1,18 +1,13 @@
-using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Statistics.Times;
 using FedActors.Tables.Questions;
-
-//  The times of a curve, from counts alone
-//      A series is the patients of one group with one cause, or its censored patients. Each sum divides the ranges of
-//      time that hold patients of a series. A small group gets no curve, so no sum asks for its times.
-//      Each hospital also adds one of its own ticks in each range. If all patients of a range have
-//      one tick, the mean is that tick. So no sum needs to search for its digits.
-//  Limits:   Survival.md.
 
 namespace FedActors.Statistics.Survival;
 
-/// <summary>Counts the patients of each series in ever shorter ranges of time.</summary>
+/// <summary>Counts the patients of each series in ever shorter <see cref="TimeRanges"/>. A series is the patients of
+/// one group with one cause, or its censored patients. A small group gets no curve, so no sum asks for its times.
+/// </summary>
 internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 {
     /// <inheritdoc cref="AnalysisLimits.Sums"/>
@@ -21,11 +16,10 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
     /// <summary>A curve tells apart at least so many times, counted in each series.</summary>
     public const int MaxExactTimes = 50_000;
 
-    private const int MaxParts = 64, MaxVectorLength = 1 << 15;
+    /// <summary>The last sum of a search can add a range for each of its parts.</summary>
+    public const int MaxRanges = MaxExactTimes + MaxVectorLength / TimeRanges.Division.Width;
 
-    // A part also has the hospitals that know it, and both halves of their ticks.
-    private const int HospitalsOffset = 1, UpperOffset = 2, LowerOffset = 3, Width = 4;
-    private const int HalfBits = 32;
+    private const int MaxVectorLength = 1 << 15;
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 60)
     {
@@ -34,109 +28,45 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 
     public MaxVectorLengths MaxVectorLengths => new(MaxVectorLength);
 
-    /// <summary>The steps of each group, after this part.</summary>
+    /// <summary>The steps of each group, after this part and any <see cref="StepWeights"/>.</summary>
     public List<GroupSteps> Read(AnalysisState state)
     {
-        var steps = state.Find<Ranges>()!.All.OrderBy(range => range.Time).ToLookup(
-            range => range.Series / survival.Classes,
-            range => new TimeStep(range.Time, range.Series % survival.Classes, range.Patients, range.IsOneTick));
+        var steps = state.Find<TimeRanges>()!.All
+            .Select((range, index) => (Group: range.Series / survival.Classes, Step: ReadStep(range, index)))
+            .OrderBy(item => item.Step.Time).ToLookup(item => item.Group, item => item.Step);
         var sizes = survival.CountGroups(state);
         return [.. sizes.Select((patients, group) => new GroupSteps(patients, [.. steps[group]]))];
+
+        TimeStep ReadStep(TimeRange range, int index) => StepWeights.Weigh(
+            state, index, new TimeStep(range.Time, range.Series % survival.Classes, range.Patients, range.IsOneTick));
     }
 
     public AnalysisState Start(AnalysisState before)
     {
         var sizes = survival.CountGroups(before);
-        var last = TimedPatient.ToTick(double.MaxValue);
         var ranges = survival.CountSeries(before)
-            .Select((patients, series) => new TimeRange(series, Low: 0, last) { Patients = (long)patients })
+            .Select((patients, series) => TimeRanges.Span(series, (long)patients))
             .Where(range =>
                 range.Patients > 0 && sizes[range.Series / survival.Classes] >= survival.Context.MinimumCount);
-        return before.With(new Ranges([.. ranges]));
+        return before.With(new TimeRanges([.. ranges]));
     }
 
     public Step? NextStep(AnalysisState state)
     {
-        if (state.Sums >= Limits.MaxRounds || Plan(state) is not { Parts: [_, ..] parts })
+        if (state.Sums >= Limits.MaxRounds || Plan(state) is not { } division)
             return null;
-        var question = TableQuestion.AskForCounts(parts.Count * Width, patients => Count(parts, patients));
+        var question =
+            TableQuestion.AskForCounts(division.Length, patients => division.Count(survival.ListSeries(patients)));
         return new SumStep("curves", survival.Context, question);
     }
 
-    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
-    {
-        var (divided, parts) = Plan(state);
-        var counted = parts.Zip(sum.Totals.Chunk(Width)).Where(item => item.Second[0] > 0)
-            .Select(item => ReadPart(item.First, item.Second));
-        var all = state.Find<Ranges>()!.All.Where(range => !divided.Contains(range)).Concat(counted);
-        return state.With(new Ranges([.. Sort(all)]));
-    }
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(Plan(state)!.Apply(sum.Totals));
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    private static IEnumerable<TimeRange> Sort(IEnumerable<TimeRange> ranges) =>
-        ranges.OrderBy(range => range.Series).ThenBy(range => range.Low);
-
-    // The fullest ranges come first, in case the job runs out of room.
-    private static Division Plan(AnalysisState state)
+    private static TimeRanges.Division? Plan(AnalysisState state)
     {
-        var all = state.Find<Ranges>()!.All;
-        var divided = new HashSet<TimeRange>();
-        var parts = new List<TimeRange>();
-        var mayGrow = all.Length <= MaxExactTimes;
-        var open = all.Where(range => mayGrow && !range.IsOneTick);
-        foreach (var range in open.OrderByDescending(range => range.Patients))
-        {
-            var own = range.Divide(ListEnds(range)).ToList();
-            if ((parts.Count + own.Count) * Width > MaxVectorLength)
-                break;
-            divided.Add(range);
-            parts.AddRange(own);
-        }
-        return new Division(divided, [.. Sort(parts)]);
+        var ranges = state.Find<TimeRanges>()!;
+        return ranges.All.Length <= MaxExactTimes ? ranges.Divide(MaxVectorLength) : null;
     }
-
-    private static IEnumerable<long> ListEnds(TimeRange range)
-    {
-        var parts = Math.Clamp(range.Patients, 2, MaxParts);
-        var ticks = (Int128)range.High - range.Low + 1;
-        for (var part = 1; part < parts; part++)
-            yield return range.Low + (long)(ticks * part / parts) - 1;
-        if (range.Guess is { } guess)
-        {
-            yield return guess - 1;
-            yield return guess;
-        }
-    }
-
-    private static TimeRange ReadPart(TimeRange part, double[] totals)
-    {
-        part = part with { Patients = (long)totals[0] };
-        var sum = ((Int128)totals[UpperOffset] << HalfBits) + (long)totals[LowerOffset];
-        var mean = (long)(sum / (long)totals[HospitalsOffset]);
-        return part.Patients == 1 ? part with { Low = mean, High = mean } : part with { Guess = mean };
-    }
-
-    private double[] Count(List<TimeRange> parts, JobPatients patients)
-    {
-        var counts = new double[parts.Count * Width];
-        foreach (var patient in survival.ListSeries(patients))
-        {
-            var index = TimeRange.Find(parts, patient);
-            if (index < 0)
-                continue;
-            var own = counts.AsSpan(index * Width, Width);
-            own[0]++;
-            own[HospitalsOffset] = 1;
-            own[UpperOffset] = patient.Tick >> HalfBits;
-            own[LowerOffset] = patient.Tick & uint.MaxValue;
-        }
-        return counts;
-    }
-
-    private sealed record Division(HashSet<TimeRange> Divided, List<TimeRange> Parts);
-
-    /// <param name="All">Those with patients, by series and time.</param>
-    [StatePart("time-ranges")]
-    private sealed record Ranges(ImmutableArray<TimeRange> All);
 }

@@ -1,4 +1,4 @@
-namespace FedActors.Statistics.Survival;
+namespace FedActors.Statistics.Times;
 
 /// <summary>One patient in the search for times.</summary>
 /// <param name="Series">The patients whom they are counted with, such as those of their group.</param>
@@ -10,7 +10,7 @@ internal readonly record struct TimedPatient(int Series, long Tick)
 
 /// <summary>The patients of one series whose ticks lie from <paramref name="Low"/> to <paramref name="High"/>.
 /// </summary>
-internal sealed record TimeRange(int Series, long Low, long High)
+public sealed record TimeRange(int Series, long Low, long High)
 {
     private static readonly Comparer<TimeRange> ByEnd =
         Comparer<TimeRange>.Create((range, other) => (range.Series, range.High).CompareTo((other.Series, other.High)));
@@ -27,7 +27,7 @@ internal sealed record TimeRange(int Series, long Low, long High)
 
     /// <summary>The place of a patient's range; -1 if none holds them.</summary>
     /// <param name="ranges">By series and time. They do not overlap.</param>
-    public static int Find(List<TimeRange> ranges, TimedPatient patient)
+    internal static int Find(List<TimeRange> ranges, TimedPatient patient)
     {
         var index = ranges.BinarySearch(new TimeRange(patient.Series, patient.Tick, patient.Tick), ByEnd);
         if (index < 0)
