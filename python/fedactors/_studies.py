@@ -79,7 +79,7 @@ class Analyses(ABC):
         privacy: Section | None = None,
         **keys: Any,
     ) -> Result:
-        """Fits a Cox model, which is always stratified by hospital.
+        """Fits a Cox model, which is stratified by hospital unless you pass ``hospitals_alike=True``.
 
         :param formula: As in R, such as ``"Surv(days, died) ~ arm"``.
         :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.

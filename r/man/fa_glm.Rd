@@ -43,7 +43,8 @@ fa_run(job, study)
   \item{job}{A list with the keys of a job, or the path of a job file.}
 }
 \details{
-A Cox model and a log-rank test are always stratified by hospital. All factors, including ordered ones, use treatment
+A Cox model and a log-rank test are stratified by hospital unless you pass \code{hospitals_alike = TRUE}, which also
+makes any other regression pool hospitals that differ. All factors, including ordered ones, use treatment
 contrasts. A logical column counts as the numbers 0 and 1, so its coefficient has no \code{TRUE} in its name.
 
 A refusal is an error of class \code{fedactors_error}, and each warning of a result has the class

@@ -139,7 +139,7 @@ internal sealed class Subgroups
             result = result.Add(test)
                 .AddLabel(title, $"Interaction with {labels.GetLabel(variable.Value)}")
                 .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.GetLabel(variable.Value));
-            if (fits[k].Method.ChooseErrors(fits[k].Fit) != StandardErrors.Model)
+            if (model.HasAutomaticErrors && fits[k].Method.ChooseErrors(fits[k].Fit) != StandardErrors.Model)
                 result = HideRareLevels(result, variable, table);
             result = AddWarnings(
                 result, variable, hasMissingValues: sizes.Sum() < counts.Used,

@@ -116,11 +116,15 @@ public sealed record FitMethod(Likelihood Likelihood)
     /// <exception cref="ManipulatedFitException">The rows contradict the point.</exception>
     public PatientTable Prepare(PatientTable rows, Fit fit, double[] point)
     {
-        var scaled = Scaled is null ? rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales) : rows;
+        var scaled = Scale(rows, fit);
         if (ChecksForManipulation)
             Likelihood.CheckForManipulation(scaled, point);
         return Likelihood.Profile(scaled, point);
     }
+
+    /// <summary>A hospital's rows in the scale of the fit, for a sum that does not depend on its parameters.</summary>
+    public PatientTable Scale(PatientTable rows, Fit fit) =>
+        Scaled is null ? rows.Standardise(fit.Moments!.Centres, fit.Moments.Scales) : rows;
 
     /// <summary>A hospital's sums at a point.</summary>
     /// <inheritdoc cref="Prepare" path="/exception"/>

@@ -115,7 +115,7 @@ internal sealed class PooledRiskSets(PatientTable rows, RiskPool pool, bool isBr
     }
 
     private static void AddTo(Span<double> sums, ReadOnlySpan<double> values, double factor) =>
-        TensorPrimitives.MultiplyAdd(values, factor, sums[..values.Length], sums);
+        TensorPrimitives.MultiplyAdd(values, factor, sums[..values.Length], sums[..values.Length]);
 
     private bool IsEvent(int row) => rows.Labels[row] == 1;
 

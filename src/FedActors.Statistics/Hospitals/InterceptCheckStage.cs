@@ -54,9 +54,8 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
                 rows => method.Differentiate(rows, fit, point).ToNumbers());
         if (state.Sums > 1 || !ListMoves(fitted, state).Any())
             return null;
-        var scaling = input.Method with { ChecksForManipulation = false };
         return Ask("differences", ColumnSpread.GetLength(method.Columns),
-            rows => ColumnSpread.Sum(scaling.Prepare(rows.Unsplit ?? rows, fit, point), method.Weights));
+            rows => ColumnSpread.Sum(method.Scale(rows.Unsplit ?? rows, fit), method.Weights));
 
         SumStep Ask(string name, int length, Func<PatientTable, double[]> sum)
         {
@@ -86,7 +85,7 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
             return result.Explain("The job did not check whether the hospital is a confounder, because the model is "
                 + "too large or has no estimates.");
         result = HideComparisonsOfHospitals(result, fitted, step);
-        var moves = ListConfounded(fitted, state).FindAll(move => move.Shift.Errors > 1 || IsDecisive(move));
+        var moves = ListConfounded(fitted, state);
         if (moves.Count == 0)
             return result;
         var hidden = moves.Where(IsDecisive).Select(move => move.Coefficient).ToList();
@@ -128,11 +127,9 @@ public sealed class InterceptCheckStage(JobContext job, Func<AnalysisState, Chec
             yield break;
         foreach (var (index, coefficient) in fitted.Coefficients.Index())
         {
-            if (coefficient.Term is null || step.FindShift(index) is not { } shift)
-                continue;
-            var changesConclusion = shift.ChangesConclusion(fitted.IsExposure(coefficient.Term));
-            if (changesConclusion || shift.Errors > 1)
-                yield return new Move(coefficient, index % fitted.Input.Method.Columns, shift, changesConclusion);
+            if (coefficient.Term is { } term && step.FindShift(index) is { Errors: > 1 } shift)
+                yield return new Move(coefficient, index % fitted.Input.Method.Columns, shift,
+                    shift.ChangesConclusion(fitted.IsExposure(term)));
         }
     }
 

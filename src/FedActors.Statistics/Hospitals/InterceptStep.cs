@@ -43,7 +43,7 @@ internal sealed class InterceptStep
         _isBetweenHospitals = new bool[point.Length];
         foreach (var aliased in varying.Except(_hessian.Kept))
         {
-            var shares = _hessian.Solve([.. point.Select((_, k) => within.ReadCurvature(k, aliased))]);
+            var shares = _hessian.Solve([.. gradient.Select((_, k) => within.ReadCurvature(k, aliased))]);
             foreach (var k in free.Where(k => k == aliased || Math.Abs(shares[k]) > AliasingTolerance))
                 _isBetweenHospitals[k] = true;
         }
@@ -65,7 +65,7 @@ internal sealed class InterceptStep
         var term = _pooled.GetContrast(coefficient);
         if (!_pooled.HasEstimate(coefficient) || !_hessian.Kept.Contains(term.Parameter))
             return null;
-        var vector = term.ToVector(_change.Length);
+        var vector = term.ToVector(_pooled.Search.Point.Length);
         var inflation = term.Apply(_hessian.Solve(vector)) / term.Apply(_pooled.SolveInformation(vector));
         var estimate = _pooled.GetCoefficient(coefficient);
         var error = Math.Sqrt(_pooled.GetCovariance(coefficient, coefficient));

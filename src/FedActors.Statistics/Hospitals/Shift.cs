@@ -1,3 +1,5 @@
+using FedActors.Statistics.Inference;
+
 namespace FedActors.Statistics.Hospitals;
 
 /// <summary>One estimate from the pooled patients, and the same from patients of one hospital at a time. See
@@ -30,11 +32,11 @@ internal sealed record Shift(double Pooled, double PooledError, double Within, d
     /// <param name="isExposure">Whether the job asks about this term, and does not merely adjust for it.</param>
     public bool ChangesConclusion(bool isExposure)
     {
-        var minErrors = (isExposure ? 1.0 : 2.0) / (ChangesFinding ? 2 : 1);
+        var minErrors = ChangesFinding ? 1 : 2;
         return Errors > minErrors && Share > (isExposure ? ShareOfExposure : ShareOfCovariate);
     }
 
     // The sign of an interval that excludes 0, and otherwise 0.
     private static int ReadFinding(double estimate, double error) =>
-        Math.Abs(estimate) > Inference.Interval.Z975 * error ? Math.Sign(estimate) : 0;
+        Math.Abs(estimate) > Interval.Z975 * error ? Math.Sign(estimate) : 0;
 }

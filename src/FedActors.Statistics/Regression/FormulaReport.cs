@@ -79,10 +79,13 @@ public sealed class FormulaReport(FormulaModel model, FinishedFit finished, FitR
         if (rare.Count == 0)
             return result;
         string[] names = [.. rare.Select(coefficient => coefficient.Name)];
+        var cause = $"a group has fewer than {SmallCounts.EnoughForRobustErrors} patients";
+        if (!finished.Method.HasAutomaticErrors)
+            return result.Warn(AnalysisFaults.FewClusters, $"The robust errors of {TruncatedList.Quote(names)} can be "
+                + $"far too small, because {cause}. The job has chosen them with job.errors.", names);
         return result.HideIntervals(rare).HideTests(name => name == CoxTests.Wald).Warn(AnalysisFaults.FewClusters,
             $"The result has no interval and no p-value for {TruncatedList.Quote(names)}. Robust errors would be far "
-            + $"too small, because a group has fewer than {SmallCounts.EnoughForRobustErrors} patients. Merge rare "
-            + "values, or select more patients.", names);
+            + $"too small, because {cause}. Merge rare values, or select more patients.", names);
     }
 
     // A multinomial model repeats the columns for each class.

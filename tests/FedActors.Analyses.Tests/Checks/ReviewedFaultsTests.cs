@@ -10,7 +10,7 @@ namespace FedActors.Analyses.Tests.Checks;
 public sealed class ReviewedFaultsTests
 {
     [TestCase("troubles/cases/one-hospital-other-unit/job.conf", "FA-4108: At one hospital, 'crp' is far")]
-    [TestCase("troubles/cases/propensity-ignores-hospital/job.conf", "FA-4120: After weighting, the arms still differ")]
+    [TestCase("troubles/cases/propensity-ignores-hospital/job.conf", "FA-4120: The hospitals differ in 'drug'")]
     [TestCase("field/cases/site-faults/job.conf", "FA-4108: At one hospital, 'chol' is constant")]
     [TestCase("field/cases/site-faults/job.conf", "FA-4108: At one hospital, 'chol' has a spike")]
     [TestCase("field/cases/site-faults/swapped.conf", "FA-4112: At one hospital, the outcome 'disease' contradicts")]

@@ -15,6 +15,7 @@ public sealed record RegressionOption(string Name, string Term = "", string Keys
         new("`hospital` as a term", Term: "hospital"),
         new("`strata(hospital)`", Term: "strata(hospital)"),
         new("`(1 \\| hospital)`", Term: "(1 | hospital)"),
+        new("`hospitals-alike`", Keys: "hospitals-alike = true"),
         new("`strata(sex)`", Term: "strata(female)"),
         new("`offset()`", Term: "offset(log(share))"),
         new("`weights`, frequency", Keys: "weights = copies\nweights-are = frequency\nerrors = model"),

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using FedActors.Core.Results;
+using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.Regression;
 
 namespace FedActors.Analyses.Tests.Combinations;
@@ -119,7 +120,7 @@ public sealed class CombinationTests
         foreach (var warning in (planted & OfDesign) == 0 ? [] : result.Warnings)
         {
             var changes = Adviser.Follow(job, warning.Text).ToList();
-            if (changes.Count == 0 && warning.Code == "FA-4120")
+            if (changes.Count == 0 && warning.Code == "FA-4120" && !result.IsWithinHospitals)
                 problems.Add($"no advice in {warning}");
             foreach (var changed in changes.Where(one => followed.Add($"{warning.Code} {one}")))
             {
@@ -147,11 +148,13 @@ public sealed class CombinationTests
 
     private static IEnumerable<string> ListProblems(JobResult result, Planted planted)
     {
+        var pools = result.Methods.Any(method => method.Contains("compared directly", StringComparison.Ordinal));
         if (result.Converged != true)
             yield return "the fit does not converge";
         if (planted == Planted.Nothing && result.Warnings.FirstOrDefault(IsFinding) is { } alarm)
             yield return $"false alarm {alarm}";
-        if (planted.HasFlag(Planted.Confounding) && HasEffect(result, "drug") && !Warns(result, "FA-4120", "drug"))
+        if (planted.HasFlag(Planted.Confounding) && HasEffect(result, "drug") && !pools
+            && !Warns(result, "FA-4120", "drug"))
             yield return "the useless drug has an effect, without a warning";
         if (planted.HasFlag(Planted.ExposureOfHospitals) && !Warns(result, "FA-4130", "'bundle'"))
             yield return "no warning names the hospitals as the units";

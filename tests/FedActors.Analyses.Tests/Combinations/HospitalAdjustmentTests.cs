@@ -28,7 +28,8 @@ public sealed class HospitalAdjustmentTests
         var result = await Paper.RunAsync("analysis = regression, family = binomial, formula = \"sick ~ bundle\"\n"
             + "where = \"hospital %in% c('a', 'c')\"", WithBundle);
 
-        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Match("^FA-4130.*Do not publish"));
+        Assert.That(result.Warnings.Select(one => $"{one}"), Has.One.Match("^FA-4130.*too few.*no estimate"));
+        Assert.That(Find(result, "bundle").Estimate, Is.Null);
     }
 
     [Test]

@@ -36,6 +36,26 @@ public sealed class DefaultErrorsTests
         Assert.That(automatic.Warnings.Select(warning => warning.Text), Has.None.Contain("too small"));
     }
 
+    [TestCase("", false)]
+    [TestCase(", errors = hc0", true)]
+    public async Task A_robust_interval_of_a_few_patients_is_hidden_unless_the_job_asks_for_it(string keys, bool shows)
+    {
+        // Seven patients are in arm C, and seven of the treated are rare.
+        var result = await Paper.RunAsync(
+            "analysis = regression, family = poisson, formula = \"visits ~ treated + arm\", effects = treated, "
+                + $"subgroups = [rare], contrasts.both = \"armB + armC\"{keys}",
+            "SELECT * REPLACE (if(n % 85 = 0, 'C', if(arm = 'C', 'A', arm)) AS arm), "
+                + "row_number() OVER (PARTITION BY treated ORDER BY hash(n)) <= if(treated = 1, 7, 70) AS rare "
+                + "FROM (SELECT *, row_number() OVER () AS n FROM 'ward.csv')");
+
+        var all = result.Terms.Concat(result.Effects!.Value).ToList();
+        Assert.That(all.Select(term => term.Estimate), Has.None.Null);
+        Assert.That(all.Where(term => term.Low is null).Select(term => term.Name),
+            Is.EqualTo(shows ? [] : (string[])["armC", "rare: 1", "both"]));
+        Assert.That(result.Tests!.Value.Single(test => test.Name == "arm").P >= 0, Is.EqualTo(shows));
+        Assert.That(result.Warnings.Select(warning => warning.Code), Does.Contain("FA-4065"));
+    }
+
     [TestCase(Linear, 5)]
     [TestCase(Counts, 1)]
     public async Task A_job_that_asks_for_model_based_errors_gets_them_with_a_warning(string keys, int rowsPerPatient)

@@ -12,10 +12,10 @@ namespace FedActors.Analyses.Tests.Papers;
 [Category("Slow")]
 public sealed class TrainingAsRegressionTests
 {
-    // At hospital a, more patients are marked, and they fare worse whatever their mark is. Each patient with the sign
-    // is healthy and in arm A. The effect of late on the hazard changes with time. Seven patients are rare.
+    // The patients of hospital a fare worse. Each patient with the sign is healthy and in arm A. The effect of late on
+    // the hazard changes with time. Seven patients are rare.
     private const string Ward = "SELECT * REPLACE (sbp + if(hospital = 'a', 60, 0) AS sbp, "
-        + "(sick = 1 OR hospital = 'a' AND person % 4 > 0) AS sick), person % 10 < if(hospital = 'a', 8, 2) AS marked, "
+        + "(sick = 1 OR hospital = 'a' AND person % 4 > 0) AS sick), "
         + "(sick = 0 AND died = 0 AND arm = 'A' AND hospital <> 'a') AS sign, 2 * age + 1 AS twice, "
         + "(days < 30 OR days > 200) AS late, row_number() OVER () % 85 = 0 AS rare FROM 'ward.csv'";
 
@@ -28,9 +28,8 @@ public sealed class TrainingAsRegressionTests
     {
         foreach (var l2 in (double[])[0, 5])
         {
-            yield return Case(Linear, "age sex marked twice", l2, "FA-4061 FA-4120");
-            yield return Case(Logistic, "age sex marked twice", l2, "FA-4061 FA-4120");
-            yield return Case(Softmax, "age sex marked twice", l2, "FA-4061");
+            foreach (var model in (Model[])[Linear, Logistic, Softmax])
+                yield return Case(model, "age sex twice", l2, "FA-4061");
             yield return Case(Cox, "age arm late twice", l2, $"FA-4061 {AnalysisFaults.AssumptionDoubtful}");
         }
         foreach (var model in (Model[])[Logistic, Softmax, Cox])
@@ -106,18 +105,18 @@ public sealed class TrainingAsRegressionTests
         Assert.That(TrainedModel.ReadPlan(trained).Features, Is.EqualTo(fitted.Terms.Skip(1).Select(one => one.Name)));
     }
 
-    // A training has no key errors. It clusters them by itself.
     [Test]
-    public async Task With_several_rows_both_give_the_same_robust_errors_and_warn_of_a_small_group(
+    public async Task With_several_rows_both_give_the_same_robust_errors_and_hide_those_of_a_small_group(
         [Values(0, 5)] int l2)
     {
         const string Query = $"SELECT *, hospital || person AS patient FROM ({Ward})";
 
         var trained = await Paper.RunAsync(WriteTraining(Logistic, "age rare", l2), Query);
-        var fitted = await Paper.RunAsync($"{WriteRegression(Logistic, "age rare", l2)}, errors = cluster", Query);
+        var fitted = await Paper.RunAsync(WriteRegression(Logistic, "age rare", l2), Query);
 
         AssertSame(trained, fitted);
         Assert.That(trained.Warnings.Select(warning => warning.Code), Does.Contain("FA-4065"));
+        Assert.That(trained.Terms.Select(term => term.Low is null), Is.EqualTo([false, false, true]));
     }
 
     // R's optim minimised the same objective.

@@ -199,4 +199,40 @@ m <- polr(factor(grade) ~ arm + age + hospital, d, Hess = TRUE, control = list(r
 add("own intercepts, ordinal", keys_of("ordinal", "factor(grade) ~ arm + age + strata(hospital)"),
   c(named(coef(m)[1:3], "terms", names(coef(m))[1:3], "estimate"), "fit/aic/value" = AIC(m)), names(coef(m))[1:3])
 
+# With hospitals-alike, nothing is stratified by hospital. Only hospital b has the new treatment, and d takes no part.
+across <- function(name, formula, keys = "", query = plain, rows = d, ...) {
+  m <- do.call(coxph, c(list(as.formula(formula), rows, x = TRUE, model = TRUE,
+    control = coxph.control(eps = 1e-13, toler.chol = 1e-14)), list(...)))
+  z <- cox.zph(m, "log")$table
+  add(name, sprintf('analysis = regression, family = cox, hospitals-alike = true, formula = "%s" %s', formula, keys),
+    c(terms_of(coef(m), vcov(m)), named(m$loglik[2], "fit/logLikelihood/value"),
+      named(z[, "p"], "tests", sub(": GLOBAL", "", paste("proportional hazards:", rownames(z))), "p")), names(coef(m)), query)
+}
+across("cox across hospitals", "Surv(days, died) ~ arm * smokes + log(crp) + offset(age / 50) + strata(sex, grade)")
+across("cox across hospitals, clustered", "Surv(entry, days, died) ~ arm + age", ", errors = cluster, weights = w, weights-are = precision",
+  clustered, weights = d$w, cluster = d$person)
+across("cox across hospitals, Breslow", "Surv(days, died) ~ arm + hospital", ", ties = breslow", ties = "breslow")
+x <- d[d$hospital != "d", ]; x$new <- as.integer(x$hospital == "b")
+external <- "SELECT *, CAST(hospital = 'b' AS INTEGER) AS new FROM 'ward.csv' WHERE hospital <> 'd'"
+e <- fitted(glm(new ~ age + smokes + sex, binomial, x, control = tight))
+for (estimand in c("ate", "att", "overlap")) {
+  x$.w <- switch(estimand, ate = 1, att = e, overlap = e * (1 - e)) / ifelse(x$new == 1, e, 1 - e)
+  weighted <- sprintf(', propensity { formula = "new ~ age + smokes + sex", estimand = %s }', estimand)
+  across(paste("cox with external controls,", estimand), "Surv(days, died) ~ new", weighted, external, x, weights = x$.w, robust = TRUE)
+  s <- summary(survfit(Surv(days, died) ~ new, x, weights = .w, robust = TRUE), times = c(30, 90, 200)); group <- as.character(s$strata)
+  add(paste("curves with external controls,", estimand),
+    paste('analysis = survival, hospitals-alike = true, formula = "Surv(days, died) ~ new", times = [30, 90, 200]', weighted),
+    c(named(s$surv, "survival", group, s$time, "survival"), named(s$lower, "survival", group, s$time, "low"),
+      named(s$upper, "survival", group, s$time, "high"),
+      named(coxph(Surv(days, died) ~ new, x, weights = .w, robust = TRUE, ties = "breslow")$rscore, "tests/log-rank/statistic")),
+    query = external)
+}
+s <- summary(survfit(Surv(days, factor(cause)) ~ new, x, weights = .w), times = c(30, 200)); group <- paste0(s$strata, "; cause=2")
+add("incidence with external controls",
+  paste('analysis = survival, hospitals-alike = true, formula = "Surv(days, cause) ~ new", times = [30, 200]', weighted),
+  c(named(s$pstate[, 3], "incidence", group, s$time, "incidence"), named(s$std.err[, 3], "incidence", group, s$time, "standardError")),
+  query = external)
+add("test across hospitals", 'analysis = survival, hospitals-alike = true, formula = "Surv(days, died) ~ arm"',
+  named(survdiff(Surv(days, died) ~ arm, d)$chisq, "tests/log-rank/statistic"))
+
 writeLines(c("[", paste0(sapply(cases, toJSON, auto_unbox = TRUE, digits = I(12), na = "null"), c(rep(",", length(cases) - 1), "")), "]"), "reference.json")

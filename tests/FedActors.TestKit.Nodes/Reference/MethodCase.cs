@@ -72,6 +72,9 @@ public sealed class MethodCase(string name)
         // R's default for counts is not ours.
         if ((string?)_case["family"] == "poisson" && Options["errors"] is null)
             yield return "errors = model";
+        // The hospitals of these patients with heart disease confound the model that R has fitted.
+        if (name is "gaussian")
+            yield return "hospitals-alike = true";
         foreach (var key in ((string[])["weights", "errors", "ties", "firth"]).Where(key => Options[key] is not null))
             yield return $"{key} = {Options[key]!.ToJsonString()}";
         if (Options["weights"] is not null)
