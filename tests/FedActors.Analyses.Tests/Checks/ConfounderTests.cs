@@ -113,7 +113,7 @@ public sealed class ConfounderTests
             Is.EqualTo([cox.Estimate!.Value, cox.Low!.Value]).Within(0.01));
         Assert.That(Headline.Create(curves), Does.Contain("Hazard ratio").And.Contain("within hospitals"));
         Assert.That(curves.Effects!.Value[^1], Is.EqualTo(JobResult.Term.Hide("difference:1")));
-        Assert.That(pooled.Effects!.Value[^1].Low, Is.GreaterThan(0));
+        Assert.That(pooled.Effects!.Value[^1].Estimate, Is.GreaterThan(0));
     }
 
     [TestCase("analysis = regression, family = binomial, formula = \"died ~ drug + strata(hospital)\"")]

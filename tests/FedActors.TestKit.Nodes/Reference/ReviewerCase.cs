@@ -84,7 +84,7 @@ public sealed class ReviewerCase(string name)
         foreach (var (option, key) in keys.Where(pair => Options[pair.Key] is not null))
             yield return $"{key} = {Options[option]!.ToJsonString(ResultJson.Compact)}";
         // The hospitals of these patients with heart disease confound the model that R has fitted.
-        if (name is "imputation-real-gaps")
+        if (name is "imputation-real-gaps" or "multinomial-pain")
             yield return "hospitals-alike = true";
         if (Kind == "imputation")
             yield return "mice { m = 50, maxit = 5 }";
