@@ -45,11 +45,21 @@ public sealed record SymmetricMatrix(double[][] Rows)
     public double[] Multiply(double[] vector) => Array.ConvertAll(Rows, row => DeterministicSum.Dot(row, vector));
 
     /// <summary>This matrix, times the middle one, times this matrix.</summary>
-    public SymmetricMatrix Sandwich(SymmetricMatrix middle)
+    public SymmetricMatrix Sandwich(SymmetricMatrix middle) => middle.Transform(Rows);
+
+    /// <summary>The matrix with these rows, times this matrix, times the transpose of the first.</summary>
+    public SymmetricMatrix Transform(double[][] rows)
     {
-        var right = Array.ConvertAll(Rows, middle.Multiply);
-        return Create(Size, (i, j) => DeterministicSum.Dot(Rows[i], right[j]));
+        var right = Array.ConvertAll(rows, Multiply);
+        return Create(rows.Length, (i, j) => DeterministicSum.Dot(rows[i], right[j]));
     }
+
+    /// <summary>This matrix plus a multiple of the outer product of a vector with itself.</summary>
+    public SymmetricMatrix AddOuter(double[] vector, double factor) =>
+        Create(Size, (i, j) => Rows[i][j] + factor * vector[i] * vector[j]);
+
+    /// <summary>The left vector, times this matrix, times the right one.</summary>
+    public double Multiply(double[] left, double[] right) => DeterministicSum.Dot(left, Multiply(right));
 
     /// <summary>The matrix with the same eigenvectors, and with this function of each eigenvalue.</summary>
     public SymmetricMatrix Apply(Func<double, double> function)

@@ -205,7 +205,12 @@ public sealed class AnalysisRun
         }
 
         var deviation = noise?.ComputeDeviation(round.Encoding.Parties, sum.Parties) ?? 0;
-        var decrypted = new DecryptedSum(sum) { Noise = deviation, Step = round.Step as SumStep };
+        var decrypted = new DecryptedSum(sum)
+        {
+            Noise = deviation,
+            Participants = round.Participants,
+            Step = round.Step as SumStep,
+        };
         decrypted.Step?.RequireAnswers(sum);
         var next = Guard("processing a round's totals", () => _analysis.Update(state, decrypted));
         return next with { Sums = state.Sums + 1 };

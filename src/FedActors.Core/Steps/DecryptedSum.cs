@@ -30,6 +30,9 @@ public sealed record DecryptedSum(DecodedSum Decoded)
     /// <summary>The standard deviation of the noise in each total; 0 without noise.</summary>
     public double Noise { get; init; }
 
+    /// <summary>The hospitals that were asked, sorted.</summary>
+    public ImmutableArray<HospitalId> Participants { get; init; } = [];
+
     internal SumStep? Step { get; init; }
 }
 

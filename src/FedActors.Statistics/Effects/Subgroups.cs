@@ -47,6 +47,17 @@ internal sealed class Subgroups
         ParallelFitStage.CheckSize(_subgroups.Count, parameters, Key);
     }
 
+    public IReadOnlyList<Subgroup> All => _subgroups;
+
+    public static FaultException RefuseArms(Treatment treatment) => SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
+        $"Subgroups compare two arms, but '{treatment.Arms.Name}' does not have exactly two values.",
+        "Select two arms with a population, or merge arms in a variable.");
+
+    /// <summary>The result with the labels of a subgroup's heading and test.</summary>
+    public static JobResult AddLabels(JobResult result, Variable subgroup, Labels labels) => result
+        .AddLabel(Interaction + subgroup.Name, $"Interaction with {labels.GetLabel(subgroup.Value)}")
+        .AddLabel(ResultRoles.NameSubgroup(subgroup.Name), labels.GetLabel(subgroup.Value));
+
     /// <summary>Adds the values, and counts the patients and events of each level and arm.</summary>
     public void AddTo(Selection selection, int patientsPerCoefficient)
     {
@@ -70,9 +81,7 @@ internal sealed class Subgroups
     public void Check(CohortCounts counts)
     {
         if (_treatment.ListArms(counts).Length != 2)
-            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
-                $"Subgroups compare two arms, but '{_treatment.Arms.Name}' does not have exactly two values.",
-                "Select two arms with a population, or merge arms in a variable.");
+            throw RefuseArms(_treatment);
     }
 
     /// <param name="usesLikelihoodRatio">Whether likelihood ratios test the interactions, and not Wald's tests.</param>
@@ -103,7 +112,7 @@ internal sealed class Subgroups
         var smallCounts = result.SmallCounts;
         var labels = main.Model.Labels;
         var arms = _treatment.ListArms(counts);
-        var armDistance = GetArmDistance(arms);
+        var armDistance = _treatment.MeasureDistance(arms[0], arms[1]);
         // For likelihood-ratio tests, the fits without an interaction follow the fits of all subgroups.
         var hasReducedFits = fits.Count > _subgroups.Count;
         var overall = main.CreateDesign(state).Columns.Index()
@@ -136,9 +145,7 @@ internal sealed class Subgroups
             var test = hasReducedFits
                 ? LikelihoodRatios.Test(title, fits[k], fits[_subgroups.Count + k])
                 : TestEquality(title, fits[k], [.. levelColumns]);
-            result = result.Add(test)
-                .AddLabel(title, $"Interaction with {labels.GetLabel(variable.Value)}")
-                .AddLabel(ResultRoles.NameSubgroup(variable.Name), labels.GetLabel(variable.Value));
+            result = AddLabels(result.Add(test), variable, labels);
             if (model.HasAutomaticErrors && fits[k].Method.ChooseErrors(fits[k].Fit) != StandardErrors.Model)
                 result = HideRareLevels(result, variable, table);
             result = AddWarnings(
@@ -187,12 +194,6 @@ internal sealed class Subgroups
                 variable.Name);
         return result;
     }
-
-    // The difference between the arms' values. The coefficient of a numeric treatment is per unit, so it is scaled by
-    // this.
-    private double GetArmDistance(int[] arms) => _treatment.Variable.Value.Kind == ValueKind.Number
-        ? _treatment.Assign(arms[1]).Value - _treatment.Assign(arms[0]).Value
-        : 1;
 
     private SubgroupRow CountArms(
         CohortCounts counts, SmallCounts smallCounts, string name, Variable? subgroup, int level)

@@ -94,15 +94,17 @@ internal sealed class Treatment
         ? double.Parse(Arms.Value.Levels[arm], CultureInfo.InvariantCulture)
         : arm);
 
-    /// <summary>The result with the labels of the treatment and its arms.</summary>
-    public JobResult WithLabels(JobResult result) => AddNames(result, Arms.Value, _model.Labels);
+    /// <summary>What turns the treatment's coefficient into the effect of one arm against another. The coefficient of a
+    /// numeric treatment is per unit.</summary>
+    public double MeasureDistance(int reference, int arm) =>
+        Variable.Value.Kind == ValueKind.Number ? Assign(arm).Value - Assign(reference).Value : 1;
 
-    /// <inheritdoc cref="WithLabels(JobResult)"/>
-    public static JobResult AddNames(JobResult result, Expression arms, Labels labels)
+    /// <summary>The result with the labels of the treatment and its arms.</summary>
+    public JobResult WithLabels(JobResult result)
     {
-        result = result.AddLabel(ResultRoles.Treatment, labels.GetLabel(arms));
-        foreach (var (index, arm) in arms.Levels.Index())
-            result = result.AddLabel(ResultRoles.NameArm(arm), labels.GetLevelLabel(arms, index));
+        result = result.AddLabel(ResultRoles.Treatment, _model.Labels.GetLabel(Arms.Value));
+        foreach (var (index, arm) in Arms.Value.Levels.Index())
+            result = result.AddLabel(ResultRoles.NameArm(arm), _model.Labels.GetLevelLabel(Arms.Value, index));
         return result;
     }
 }

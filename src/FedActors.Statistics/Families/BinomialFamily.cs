@@ -30,7 +30,7 @@ public sealed class BinomialFamily : GlmFamily, IProvenWithNoise
         if (!model.Outcome.Range.IsWithin(ValueRange.YesOrNo))
             throw model.Formula.Refuse(
                 $"The outcome '{model.Outcome.Name}' can have values other than 0 and 1.", Outcomes.Fix);
-        selection.Require("formula", model.Outcome);
+        selection.Require(model.Formula.Key, model.Outcome);
         selection.Event = model.Outcome;
     }
 

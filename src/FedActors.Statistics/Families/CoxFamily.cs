@@ -2,13 +2,14 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.NoisySums;
+using FedActors.Statistics.NoisyFits;
 using FedActors.Tables.Formulas;
+using FedActors.Tables.Groups;
 
 namespace FedActors.Statistics.Families;
 
 /// <summary><c>family = cox</c>.</summary>
-public sealed class CoxFamily : RegressionFamily
+public sealed class CoxFamily : RegressionFamily, IProvenWithNoise
 {
     public override string Name => "cox";
 
@@ -16,9 +17,11 @@ public sealed class CoxFamily : RegressionFamily
         ? new PooledCoxSpec(formula, BindOneEvent(formula), keys.IsBreslow)
         : new CoxSpec(formula, BindOneEvent(formula), keys.IsBreslow);
 
-    public override FaultException RefuseNoise() => NoiseFaults.RefuseUnproven(
-        "family", "a Cox model, because one patient changes the sums of all others",
-        "For hazard ratios, write family = piecewise-exponential, times = [7, 30, 90, 180].");
+    void IProvenWithNoise.SelectOutcome(FormulaModel model, Selection selection) => model.Spec.AddTo(selection);
+
+    INoisyFamily IProvenWithNoise.CreateNoisy(FormulaModel model) => NoisyHazards.Cox;
+
+    string? IProvenWithNoise.AdviseOnNoise(FormulaModel model) => null;
 
     /// <exception cref="FaultException">FA-1070: the outcome is no time with one kind of event.</exception>
     public static SurvivalOutcome BindOneEvent(Formula formula)

@@ -23,7 +23,8 @@ internal sealed class PiecewiseFamily : RegressionFamily, IProvenWithNoise
 
     public void SelectOutcome(FormulaModel model, Selection selection) => model.Spec.AddTo(selection);
 
-    public INoisyFamily CreateNoisy(FormulaModel model) => new NoisyHazards(((Spec)model.Spec).Grid);
+    public INoisyFamily CreateNoisy(FormulaModel model) =>
+        new NoisyHazards(((Spec)model.Spec).Grid.Times, EndsFollowUp: true);
 
     public string AdviseOnNoise(FormulaModel model) =>
         "Each interval needs many events, so list fewer or earlier times.";

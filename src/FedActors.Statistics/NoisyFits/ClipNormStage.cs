@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -5,14 +7,12 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>A histogram of the lengths of the rows' scores gives the <see cref="RowClipNorms"/> of the
-/// <see cref="FinalNewtonSteps"/>. Hardly a score should exceed its limit, but the noise hides the longest ones. So the
-/// limit continues the tail that the histogram shows.</summary>
+/// <summary>A histogram of the lengths of the patients' scores gives the clipping norm of the
+/// <see cref="FinalNewtonSteps"/>. Hardly a score should exceed it, but the noise hides the longest ones. So the limit
+/// continues the tail that the histogram shows. A patient adds 1 to one bin, which is the sensitivity.</summary>
 internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
 {
-    public const int Parts = 9;
-
-    // Each bin ends at 1.5 times its start. The middle of the histogram is the expected length.
+    // Each bin ends at 1.5 times its start. The middle of the histogram is the typical length.
     private const int Bins = 32;
     private static readonly double LogBinWidth = PortableMath.Log(1.5);
 
@@ -23,46 +23,49 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     private const double MinSignalBeyondGap = 5.5;
     private const int MaxGap = 2;
 
-    // The histogram cannot show the few patients in a long tail, so the limit of their scores is this much higher.
-    private const double LongTailFactor = 2;
+    // So many patients lie beyond the outer and the inner quantile, as multiples of the noise of a bin.
+    private const double OuterPatients = 4, InnerPatients = 16;
 
-    // So many rows lie beyond the outer and the inner quantile, as multiples of the noise of a bin.
-    private const double OuterRows = 4, InnerRows = 16;
+    // The limit is at least this multiple of the outer quantile.
+    private const double MinTailFactor = 1.4;
 
-    // The limit is the outer quantile times its reach: a power of the ratio of the two quantiles.
-    private const double TailPower = 1.75;
-    private const double MinTailFactor = 1.4, MaxTailFactor = 3.5;
-
-    // The score's noise may add this share to the variance. The information's noise may be this share of it.
-    private const double ScoreNoise = 0.7;
-    private const double InformationNoise = 0.12;
+    // The score's noise may add this share to the variance, or the second one to spare an outcome's long tail.
+    private const double ScoreNoise = 0.12, ScoreNoiseForLongTail = 4;
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
     {
         Sums = ["counts of patients by the size of their influence on the fit, with differential privacy"],
-        Noise = [model.Cohort.PlanNoise(Parts, rounds: 1)],
+        Noise = [model.Cohort.PlanNoise(FinalNewtonSteps.MaxParts, rounds: 1)],
     };
 
-    public Step? NextStep(AnalysisState state) =>
-        state.Sums > 0 ? null : model.CreateSumStep("limit", Bins, Parts, () => Bind(state));
+    public Step? NextStep(AnalysisState state)
+    {
+        if (state.Sums > 0)
+            return null;
+        var fit = model.Read(state);
+        return fit.CreateSumStep("limit", Bins, fit.Progress.ClipParts, hospital =>
+            new LengthHistogram(new ScoreFunction(fit, hospital), [.. fit.Weights], ToScoreNorm(fit, place: 0)));
+    }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var located = state.Find<ColumnLocationScales>()!;
-        var nullModelCounts = located.Census;
+        var fit = model.Read(state);
         double[] counts = [.. sum.Totals];
         var clear = ListClearBins(counts, sum.Noise);
+        var deviation = model.HasDispersion ? EstimateDeviation(fit, counts, clear) : 1;
+        var parts = Math.Clamp(model.CountParts(state) / FinalNewtonSteps.Steps, 1, FinalNewtonSteps.MaxParts);
 
-        var ofTail = ToScoreNorm(nullModelCounts, ExtrapolateTail(counts, clear[^1], sum.Noise));
-        var needed = Math.Max(ofTail, state.Find<Whitening>()!.GetMinimumClipNorm(nullModelCounts));
-        var deviation = model.Family.OutcomeRange is null ? 1 : EstimateResidualSd(nullModelCounts, counts, clear);
-        var noise = located.ComputeNoise(FinalNewtonSteps.Parts);
-        var cheap =
-            deviation * Math.Sqrt(ScoreNoise * nullModelCounts.Patients * FinalNewtonSteps.Shares.Score) / noise;
-        var score = RowClipNorms.Widen(needed, cheap);
-        var room = RowClipNorms.ChooseHeadroom(model.Size, nullModelCounts.Patients, noise, InformationNoise);
-        var factor = model.HasLongTail(state) ? LongTailFactor : 1;
-        return state.With(new RowClipNorms(factor * score, room, Meat: needed * score));
+        // At this limit, the noise is as large as the sampling error.
+        var even = deviation * Math.Sqrt(fit.Patients * DerivativeSum.Final.ScoreShare)
+            / fit.Count.ComputeNoise(parts * FinalNewtonSteps.Steps);
+        var needed = Math.Max(ExtrapolateTail(fit, counts, clear[^1], sum.Noise), fit.MinScoreLimit);
+        needed = Math.Max(needed, Math.Min(CoverOutcome(fit), Math.Sqrt(ScoreNoiseForLongTail) * even));
+        return model.Write(state, fit.Progress with
+        {
+            Deviation = deviation,
+            FinalParts = parts,
+            ScoreLimit = RowLimits.Widen(needed, Math.Sqrt(ScoreNoise) * even),
+        });
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
@@ -83,67 +86,71 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         }
     }
 
-    // Gives a place in the histogram. Beyond the neighbour of the last clear bin, there is only noise.
-    private static double ExtrapolateTail(double[] counts, int lastClear, double noise)
+    // An exponential tail loses three quarters of its patients over the distance between both quantiles, so the limit
+    // goes that far again. Beyond the neighbour of the last clear bin, there is only noise.
+    private static double ExtrapolateTail(CurrentFit fit, double[] counts, int lastClear, double noise)
     {
-        // The rows beyond the start of each bin. A few more keep each logarithm finite.
+        // The patients beyond the start of each bin. A few more keep each logarithm finite.
         var beyond = new double[Bins + 1];
         Array.Fill(beyond, noise / 4);
         for (var bin = Math.Min(lastClear + 1, Bins - 1); bin >= 0; bin--)
             beyond[bin] = beyond[bin + 1] + Math.Max(0, counts[bin]);
 
-        var outer = FindQuantile(beyond, OuterRows * noise);
-        var inner = FindQuantile(beyond, InnerRows * noise);
-        var minReach = PortableMath.Log(MinTailFactor) / LogBinWidth;
-        var maxReach = PortableMath.Log(MaxTailFactor) / LogBinWidth;
-        return outer + Math.Clamp(TailPower * (outer - inner), minReach, maxReach);
+        var outer = ToScoreNorm(fit, FindQuantile(beyond, OuterPatients * noise));
+        var inner = ToScoreNorm(fit, FindQuantile(beyond, InnerPatients * noise));
+        return Math.Max(MinTailFactor * outer, 2 * outer - inner);
     }
 
-    // The place with so many rows beyond it. Within a bin, their number falls exponentially.
-    private static double FindQuantile(double[] beyond, double rows)
+    // The place with so many patients beyond it. Within a bin, their number falls exponentially.
+    private static double FindQuantile(double[] beyond, double patients)
     {
-        var bin = Array.FindLastIndex(beyond, count => count > rows);
+        var bin = Array.FindLastIndex(beyond, count => count > patients);
         if (bin < 0)
             return 0;
-        return bin + PortableMath.Log(beyond[bin] / rows) / PortableMath.Log(beyond[bin] / beyond[bin + 1]);
+        return bin + PortableMath.Log(beyond[bin] / patients) / PortableMath.Log(beyond[bin] / beyond[bin + 1]);
     }
 
-    // The mean squared length of a score is the dispersion times the number of parameters.
-    private double EstimateResidualSd(NullModelEstimate nullModelCounts, double[] counts, int[] clear)
+    // The histogram cannot show the few patients in an outcome's long tail, but its declared range says how far they
+    // can be. 0 without such a tail.
+    private static double CoverOutcome(CurrentFit fit)
     {
-        double squares = 0, rows = 0;
+        var outcome = fit.OutcomeScale;
+        if (fit.Family.OutcomeRange is not { } range || !outcome.IsLopsidedIn(range))
+            return 0;
+        var reach = Math.Max(outcome.Standardise(range.High), -outcome.Standardise(range.Low));
+        return CurrentFit.UsualReach * fit.TypicalScore * CurrentFit.ComputeStretch(reach);
+    }
+
+    // The mean squared length of a score is proportional to the dispersion.
+    private static double EstimateDeviation(CurrentFit fit, double[] counts, int[] clear)
+    {
+        double squares = 0, patients = 0;
         foreach (var bin in clear)
         {
             var count = Math.Max(1, counts[bin]);
-            var length = ToScoreNorm(nullModelCounts, bin + 0.5);
+            var length = ToScoreNorm(fit, bin + 0.5);
             squares += count * length * length;
-            rows += count;
+            patients += count;
         }
-        return Math.Sqrt(squares / rows / model.Size);
+        return Math.Sqrt(squares / patients / fit.Weights.SquaredLength);
     }
 
     /// <param name="place">In bins, from the start of the first one.</param>
-    private double ToScoreNorm(NullModelEstimate counts, double place) =>
-        counts.Deviation * Math.Sqrt(model.Size) * PortableMath.Exp((place - Bins / 2.0) * LogBinWidth);
+    private static double ToScoreNorm(CurrentFit fit, double place) =>
+        fit.TypicalScore * PortableMath.Exp((place - Bins / 2.0) * LogBinWidth);
 
-    private LengthHistogram Bind(AnalysisState state)
-    {
-        var located = state.Find<ColumnLocationScales>()!;
-        var function = new ScoreFunction(model.Family, [.. located.Scales], state.Find<Whitening>()!);
-        return new LengthHistogram(function, MinNorm: ToScoreNorm(located.Census, place: 0));
-    }
-
-    private sealed record LengthHistogram(ScoreFunction Function, double MinNorm) : IPatientQuery
+    private sealed record LengthHistogram(ScoreFunction Function, ImmutableArray<double> Weights, double MinNorm)
+        : IPatientQuery
     {
         public int ScratchLength => Function.ScratchLength;
 
         public void Write(PatientRows patient, Span<double> vector)
         {
+            Span<double> score = stackalloc double[Weights.Length];
             foreach (var row in patient)
-            {
-                var place = Math.Log(Function.Evaluate(row, patient.Scratch).Norm / MinNorm) / LogBinWidth;
-                vector[(int)Math.Clamp(place, 0, Bins - 1)] += row.Weight;
-            }
+                TensorPrimitives.MultiplyAdd(Function.Evaluate(row, patient.Scratch).Score, Weights.AsSpan(), score, score);
+            var place = Math.Log(TensorPrimitives.Norm(score) / MinNorm) / LogBinWidth;
+            vector[(int)Math.Clamp(place, 0, Bins - 1)] = 1;
         }
     }
 }

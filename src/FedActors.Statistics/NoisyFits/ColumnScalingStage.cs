@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.PrivateQueries;
 
@@ -9,37 +10,33 @@ namespace FedActors.Statistics.NoisyFits;
 /// <summary>Estimates the centre and scale of each numeric column, and of a numeric outcome, from two differentially
 /// private histograms. The second zooms in on the first estimate, so a wide declared range costs little accuracy. The
 /// first sum also counts the patients and events.</summary>
-internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
+internal sealed class ColumnScalingStage(NoisyColumns columns, INoisyFamily family) : IAnalysis
 {
-    public const int Parts = CountParts + 2 * HistogramParts;
+    private const int CountParts = 12, HistogramParts = 18;
+    private const int Bins = NoisyHistogram.Bins;
 
-    private const int CountParts = 2, HistogramParts = 3;
-    private const int Bins = 32, MinBins = 4;
-
-    // A bin counts if it is this many times as large as its noise.
-    private const double MinSignalToNoise = 3;
-
-    // Neighbouring bins are joined until the clear ones hold this share of the patients.
-    private const double MinCoverage = 0.6;
+    // The patients without an event, and those with one.
+    private const int Counts = 2;
 
     // The second histogram reaches this many scales from the centre.
     private const double WindowHalfWidth = 4;
 
     // The columns, the offset, and the outcome.
-    private readonly ValueRange?[] _ranges = [.. model.Columns, model.Offset, model.Family.OutcomeRange];
+    private readonly ValueRange?[] _ranges = [.. columns.Ranges, columns.Offset, family.OutcomeRange];
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 2)
     {
         Sums = ["counts of patients by outcome, and in ranges of each number, with differential privacy"],
-        Noise = [model.Cohort.PlanNoise(CountParts + HistogramParts, rounds: 1)],
+        Noise = [Cohort.PlanNoise(CountParts + HistogramParts, rounds: 1)],
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(Bins * Numbers.Length + model.Family.HistogramBins);
+    public MaxVectorLengths MaxVectorLengths => new(Bins * Numbers.Length + Counts);
+
+    private NoisyCohort Cohort => columns.Cohort;
 
     private int[] Numbers => field ??= [.. Enumerable.Range(0, _ranges.Length).Where(k => _ranges[k] is not null)];
 
-    private double CountWeight =>
-        Numbers.Length == 0 ? 1 : Math.Sqrt((double)CountParts / CountBudgetParts(isFirst: true));
+    private double CountWeight => Math.Sqrt((double)CountParts / CountBudgetParts(isFirst: true));
 
     public Step? NextStep(AnalysisState state)
     {
@@ -47,47 +44,32 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
             return null;
         var isFirst = state.Sums == 0;
         var windows = ChooseWindows(state);
-        var length = Bins * Numbers.Length + (isFirst ? model.Family.HistogramBins : 0);
-        return model.CreateSumStep("locate", length, CountBudgetParts(isFirst), () => CreateQuery(windows, isFirst));
+        var length = Bins * Numbers.Length + (isFirst ? Counts : 0);
+        var question = Cohort.CreateQuestion(length, () => CreateQuery(windows, isFirst));
+        return Cohort.CreateSumStep("locate", CountBudgetParts(isFirst), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var isFirst = state.Sums == 0;
         var counted = isFirst ? ReadCount(sum) : state.Find<ColumnLocationScales>()!.Count;
-        var patients = counted.Cells.Sum();
         var weight = GetHistogramWeight(isFirst);
         var windows = ChooseWindows(state);
         ColumnScale[] scales = [.. _ranges.Select(_ => ColumnScale.OfIndicator)];
         foreach (var (k, column) in Numbers.Index())
         {
             double[] counts = [.. sum.Totals.Slice(k * Bins, Bins).Select(total => total / weight)];
-            scales[column] =
-                EstimateLocationAndScale(DenoiseHistogram(counts, sum.Noise / weight, patients), windows[k]);
+            var clear = NoisyHistogram.Denoise(counts, sum.Noise / weight, counted.Patients);
+            scales[column] = EstimateLocationAndScale(clear, windows[k]);
         }
-        var nullModelCounts = model.Family.EstimateNullModel(counted.Cells, counted.Noise, outcome: scales[^1]);
-        return state.With(new ColumnLocationScales(counted, nullModelCounts, scales));
+        return state.With(new ColumnLocationScales(counted, scales));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        var (count, counts, _) = state.Find<ColumnLocationScales>()!;
-        return model.Cohort.AddPatients(
-            result, counts.Patients, counts.Events, count.Noise * Math.Sqrt(model.Family.HistogramBins));
-    }
-
-    private static int CountBudgetParts(bool isFirst) => HistogramParts + (isFirst ? CountParts : 0);
-
-    // Zeroes the bins that do not stand out from the noise. Merges neighbouring bins until the remaining bins cover
-    // enough patients, so that a chance peak cannot decide alone. The result has a positive total.
-    private static double[] DenoiseHistogram(double[] counts, double noise, double patients)
-    {
-        var significantCounts = Array.ConvertAll(counts, count => count > MinSignalToNoise * noise ? count : 0);
-        if (significantCounts.Sum() > Math.Max(0, MinCoverage * patients))
-            return significantCounts;
-        if (counts.Length == MinBins)
-            return Array.ConvertAll(counts, count => Math.Max(0, count) + noise);
-        return DenoiseHistogram([.. counts.Chunk(2).Select(pair => pair.Sum())], noise * Math.Sqrt(2), patients);
+        var count = state.Find<ColumnLocationScales>()!.Count;
+        double? events = family.OutcomeRange is null ? count.Events : null;
+        return Cohort.AddPatients(result, count.Patients, events, count.Noise * Math.Sqrt(events is null ? 1 : Counts));
     }
 
     private static ColumnScale EstimateLocationAndScale(double[] counts, ValueRange window)
@@ -106,12 +88,20 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
         return number == row.Terms.Length ? row.Offset : row.Outcome;
     }
 
-    private double GetHistogramWeight(bool isFirst) =>
-        Math.Sqrt((double)HistogramParts / CountBudgetParts(isFirst) / Numbers.Length);
+    private int CountBudgetParts(bool isFirst) =>
+        (Numbers.Length > 0 ? HistogramParts : 0) + (isFirst ? CountParts : 0);
 
-    private FirstCount ReadCount(DecryptedSum sum) => new(
-        [.. sum.Totals[^model.Family.HistogramBins..].Select(total => total / CountWeight)], sum.Noise / CountWeight,
-        NoiseOfPart: sum.Noise * Math.Sqrt(CountBudgetParts(isFirst: true)));
+    private double GetHistogramWeight(bool isFirst) =>
+        Math.Sqrt((double)HistogramParts / CountBudgetParts(isFirst) / Math.Max(1, Numbers.Length));
+
+    private FirstCount ReadCount(DecryptedSum sum)
+    {
+        var noise = sum.Noise / CountWeight;
+        var others = Math.Max(sum.Totals[^Counts] / CountWeight, noise);
+        var events = family.OutcomeRange is null ? Math.Max(sum.Totals[^1] / CountWeight, noise) : 0;
+        var noiseOfPart = sum.Noise * Math.Sqrt(CountBudgetParts(isFirst: true));
+        return new FirstCount(others + events, events, noise, noiseOfPart, HospitalSlots.Create(Cohort.Context, sum));
+    }
 
     private ValueRange[] ChooseWindows(AnalysisState state) => Array.ConvertAll(Numbers, column =>
     {
@@ -125,7 +115,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
     });
 
     private Histograms CreateQuery(ValueRange[] windows, bool isFirst) =>
-        new(model.Family, [.. Numbers], [.. windows], GetHistogramWeight(isFirst), isFirst ? CountWeight : null);
+        new(family, [.. Numbers], [.. windows], GetHistogramWeight(isFirst), isFirst ? CountWeight : null);
 
     /// <param name="CountWeight">Null if the sum does not count the patients.</param>
     private sealed record Histograms(
@@ -142,7 +132,7 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
                     vector[k * Bins + Math.Clamp((int)position, 0, Bins - 1)] += row.Weight * Weight;
                 }
                 if (CountWeight is { } countWeight)
-                    vector[Bins * Windows.Length + Family.GetBin(row)] += row.Weight * countWeight;
+                    vector[Bins * Windows.Length + (Family.HasEvent(row) ? 1 : 0)] += row.Weight * countWeight;
             }
         }
     }
@@ -151,19 +141,41 @@ internal sealed class ColumnScalingStage(NoisyModel model) : IAnalysis
 /// <param name="Scale">Above 0.</param>
 public sealed record ColumnScale(double Centre, double Scale)
 {
+    // A range has a long tail if it reaches this many times as far from the centre on one side as on the other.
+    private const double MaxAsymmetry = 5;
+
+    // Values that stay this many scales away from both ends only have a generous range.
+    private const double MaxNearEnd = 8;
+
     public static ColumnScale OfIndicator { get; } = new(0.5, 0.5);
+
+    /// <summary>Whether the values heap at one end of their range, which is the sign of a long tail.</summary>
+    public bool IsLopsidedIn(ValueRange range)
+    {
+        var near = Math.Min(Centre - range.Low, range.High - Centre);
+        return range.Width - near > MaxAsymmetry * near && near <= MaxNearEnd * Scale;
+    }
+
+    public double Standardise(double value) => (value - Centre) / Scale;
 }
 
-/// <summary>The patients in each cell of the family.</summary>
-/// <param name="Noise">The standard deviation of each cell.</param>
+/// <summary>What the job's first sum has found. No count is below its noise.</summary>
+/// <param name="Events">0 unless the outcome is an event.</param>
+/// <param name="Noise">The standard deviation of the events, and of the other patients.</param>
 /// <param name="NoiseOfPart">The same for a count that would take one part of the budget.</param>
-internal sealed record FirstCount(double[] Cells, double Noise, double NoiseOfPart);
+internal sealed record FirstCount(
+    double Patients, double Events, double Noise, double NoiseOfPart, HospitalSlots Hospitals)
+{
+    /// <summary>The standard deviation of a count that takes so many parts of the budget.</summary>
+    public double ComputeNoise(int parts) => NoiseOfPart / Math.Sqrt(parts);
+}
 
 /// <summary>The state part that is written by <see cref="ColumnScalingStage"/>.</summary>
 /// <param name="Scales">Of each column, of the offset, and of the outcome.</param>
 [StatePart("located-columns")]
-internal sealed record ColumnLocationScales(FirstCount Count, NullModelEstimate Census, ColumnScale[] Scales)
-{
-    /// <summary>The standard deviation of a count that takes so many parts of the budget.</summary>
-    public double ComputeNoise(int parts) => Count.NoiseOfPart / Math.Sqrt(parts);
-}
+internal sealed record ColumnLocationScales(FirstCount Count, ColumnScale[] Scales);
+
+/// <summary>The columns that all fits of a job choose from.</summary>
+/// <param name="Ranges">Of each column of the cohort's design; null for an indicator.</param>
+/// <param name="Offset">The range of the offset; null if there is none.</param>
+internal sealed record NoisyColumns(NoisyCohort Cohort, ValueRange?[] Ranges, ValueRange? Offset);

@@ -4,52 +4,49 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>A generalised linear model with one intercept and its canonical link.</summary>
+/// <summary>A generalised linear model with its canonical link.</summary>
 internal abstract class NoisyGlm : INoisyFamily
 {
-    // Beyond this, a risk is 0 or 1 and a rate could overflow.
-    private const double MaxPredictor = 30;
+    /// <summary>Beyond this linear predictor, a risk is 0 or 1 and a rate could overflow.</summary>
+    public const double MaxPredictor = 30;
 
-    public int Intercepts => 1;
-    public virtual int HistogramBins => 1;
     public virtual bool IsLinear => false;
+    public virtual bool IsLogLinear => false;
     public abstract ValueRange? OutcomeRange { get; }
 
-    public virtual int GetBin(PatientRow row) => 0;
+    public virtual bool HasEvent(PatientRow row) => false;
 
-    public abstract NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome);
+    public abstract NullModelEstimate EstimateNullModel(double patients, double events, ColumnScale outcome);
 
-    public ScoreContribution Evaluate(PatientRow row, int intercept, double predictor)
+    public void Evaluate(
+        PatientRow row, double predictor, ReadOnlySpan<double> rates, Span<double> residuals, Span<double> variances)
     {
         var mean = Predict(predictor);
-        return new ScoreContribution(row.Outcome - mean, ComputeVariance(mean));
+        residuals[0] = row.Outcome - mean;
+        variances[0] = ComputeVariance(mean);
     }
 
-    protected abstract double Predict(double score);
+    /// <summary>The mean outcome. Every platform gives the same bits.</summary>
+    public abstract double Predict(double score);
 
-    protected abstract double ComputeVariance(double mean);
+    /// <summary>The variance of the outcome, which is also the slope of <see cref="Predict"/>.</summary>
+    public abstract double ComputeVariance(double mean);
 
-    private static double ClampPredictor(double score) => Math.Clamp(score, -MaxPredictor, MaxPredictor);
+    private static double Exp(double score) => PortableMath.Exp(Math.Clamp(score, -MaxPredictor, MaxPredictor));
 
     /// <summary>A logistic regression.</summary>
     public sealed class Logistic : NoisyGlm
     {
-        public override int HistogramBins => 2;
         public override ValueRange? OutcomeRange => null;
 
-        public override int GetBin(PatientRow row) => row.Outcome == 1 ? 1 : 0;
+        public override bool HasEvent(PatientRow row) => row.Outcome == 1;
 
-        public override NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome)
-        {
-            var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
-            var patients = counts.Sum();
-            var intercept = PortableMath.Log(counts[1] / counts[0]);
-            return new NullModelEstimate(patients, cells[1], [intercept], [ComputeVariance(counts[1] / patients)]);
-        }
+        public override NullModelEstimate EstimateNullModel(double patients, double events, ColumnScale outcome) =>
+            new(PortableMath.Log(events / (patients - events)), ComputeVariance(events / patients));
 
-        protected override double Predict(double score) => 1 / (1 + Math.Exp(-ClampPredictor(score)));
+        public override double Predict(double score) => 1 / (1 + Exp(-score));
 
-        protected override double ComputeVariance(double mean) => mean * (1 - mean);
+        public override double ComputeVariance(double mean) => mean * (1 - mean);
     }
 
     /// <summary>A linear regression.</summary>
@@ -62,16 +59,16 @@ internal abstract class NoisyGlm : INoisyFamily
         public override bool IsLinear => true;
         public override ValueRange? OutcomeRange => _outcomes;
 
-        public override NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome) =>
-            new(Math.Max(cells[0], noise), Events: null, [outcome.Centre], Variances: [1])
+        public override NullModelEstimate EstimateNullModel(double patients, double events, ColumnScale outcome) =>
+            new(outcome.Centre, Variance: 1)
             {
                 Deviation = outcome.Scale,
                 OutcomeStep = Math.Min(_step, _outcomes.Width),
             };
 
-        protected override double Predict(double score) => score;
+        public override double Predict(double score) => score;
 
-        protected override double ComputeVariance(double mean) => 1;
+        public override double ComputeVariance(double mean) => 1;
     }
 
     /// <summary>A Poisson regression.</summary>
@@ -79,17 +76,18 @@ internal abstract class NoisyGlm : INoisyFamily
     {
         private readonly ValueRange _outcomes = outcomes;
 
+        public override bool IsLogLinear => true;
         public override ValueRange? OutcomeRange => _outcomes;
 
-        public override NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome) =>
-            new(Math.Max(cells[0], noise), Events: null, [PortableMath.Log(outcome.Centre)], [outcome.Centre])
+        public override NullModelEstimate EstimateNullModel(double patients, double events, ColumnScale outcome) =>
+            new(PortableMath.Log(outcome.Centre), outcome.Centre)
             {
                 Deviation = outcome.Scale / Math.Sqrt(outcome.Centre),
                 OutcomeStep = Math.Min(1, _outcomes.Width),
             };
 
-        protected override double Predict(double score) => Math.Exp(ClampPredictor(score));
+        public override double Predict(double score) => Exp(score);
 
-        protected override double ComputeVariance(double mean) => mean;
+        public override double ComputeVariance(double mean) => mean;
     }
 }

@@ -1,7 +1,7 @@
-//  A piecewise-exponential model with differential privacy
-//      Each interval has its own log rate. A row's part in an interval is a Poisson count of 0 or 1, with the time that
-//      they spent there as its exposure.
-//  Source:   Holford, Biometrics 1980;36:299.
+//  Proportional hazards with differential privacy
+//      Each interval has its own rate. A row's part in an interval is a Poisson count of 0 or 1, with the time that
+//      they spent there as its exposure. As the intervals shrink, the coefficients become those of Cox's model.
+//  Source:   Holford, Biometrics 1980;36:299. Breslow, Biometrics 1974;30:89.
 
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
@@ -10,47 +10,41 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>Follow-up ends at the last time of the grid.</summary>
-internal sealed class NoisyHazards(TimeGrid grid) : INoisyFamily
+/// <param name="Ends">Of the intervals. A Cox model has none until the noisy sums have found them.</param>
+/// <param name="EndsFollowUp">Whether patients are censored at the last end. Otherwise, later events count in the last
+/// interval, and later time adds no hazard.</param>
+internal sealed record NoisyHazards(ImmutableArray<double> Ends, bool EndsFollowUp) : INoisyFamily
 {
-    // Of the expected events in one interval.
-    private const double MaxLog = 30;
-
-    private readonly TimeGrid _grid = grid;
-    private readonly ImmutableArray<double> _logWidths = [.. grid.Times.Select((_, k) => Math.Log(grid.GetWidth(k)))];
-
-    public int Intercepts => _grid.Intervals;
-
-    public int HistogramBins => Intercepts + 1;
+    public static NoisyHazards Cox { get; } = new([], EndsFollowUp: false);
 
     public bool IsLinear => false;
 
+    public bool IsLogLinear => true;
+
     public ValueRange? OutcomeRange => null;
 
-    // The events of each interval, and then all other patients.
-    public int GetBin(PatientRow row) => row.Outcome == 1 ? _grid.Find(row.Time) : Intercepts;
+    public bool HasEvent(PatientRow row) => row.Outcome == 1 && (!EndsFollowUp || row.Time <= Ends[^1]);
 
-    // The rates ignore censoring. They are only a start.
-    public NullModelEstimate EstimateNullModel(double[] cells, double noise, ColumnScale outcome)
+    public NullModelEstimate EstimateNullModel(double patients, double events, ColumnScale outcome) =>
+        new(Intercept: 0, Variance: events / patients);
+
+    public double GetWidth(int interval) => Ends[interval] - GetStart(interval);
+
+    /// <summary>The share of an interval that lies before a time.</summary>
+    public double ComputeExposure(int interval, double time) =>
+        Math.Clamp((time - GetStart(interval)) / GetWidth(interval), 0, 1);
+
+    public void Evaluate(
+        PatientRow row, double predictor, ReadOnlySpan<double> rates, Span<double> residuals, Span<double> variances)
     {
-        var counts = Array.ConvertAll(cells, count => Math.Max(count, noise));
-        var patients = counts.Sum();
-        var rates = new double[Intercepts];
+        var relativeHazard = Math.Exp(Math.Clamp(predictor, -NoisyGlm.MaxPredictor, NoisyGlm.MaxPredictor));
         for (var k = 0; k < rates.Length; k++)
         {
-            var atRisk = counts[k..].Sum() - counts[k] / 2;
-            rates[k] = PortableMath.Log(counts[k] / atRisk / _grid.GetWidth(k));
+            variances[k] = Subnormals.Flush(relativeHazard * rates[k] * ComputeExposure(k, row.Time));
+            residuals[k] = -variances[k];
         }
-        var shares = Array.ConvertAll(counts[..^1], count => count / patients);
-        return new NullModelEstimate(patients, cells[..^1].Sum(), rates, shares);
+        residuals[Math.Min(TimeGrid.Find(Ends, row.Time), rates.Length - 1)] += HasEvent(row) ? 1 : 0;
     }
 
-    public ScoreContribution Evaluate(PatientRow row, int intercept, double predictor)
-    {
-        var ofInterval = Math.Exp(Math.Min(MaxLog, predictor + _logWidths[intercept]));
-        var exposure = _grid.ComputeExposure(intercept, entry: 0, row.Time) / _grid.GetWidth(intercept);
-        var expected = Subnormals.Flush(ofInterval * exposure);
-        var events = intercept == GetBin(row) ? 1 : 0;
-        return new ScoreContribution(events - expected, expected);
-    }
+    private double GetStart(int interval) => interval == 0 ? 0 : Ends[interval - 1];
 }

@@ -1,60 +1,91 @@
-using FedActors.Core.Noise;
-using FedActors.Core.Settings;
+using System.Collections.Immutable;
 using FedActors.Core.Steps;
 using FedActors.Statistics.NoisySums;
-using FedActors.Tables.Formulas;
-using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>A regression with differential privacy: twelve sums locate its columns, approach its estimate, and measure
-/// it. Its parameters are the intercepts, and then one slope for each standardised column. See NoisyFits.md.</summary>
-/// <param name="Columns">The range of each column; null for an indicator.</param>
-internal sealed record NoisyModel(NoisyCohort Cohort, INoisyFamily Family, ValueRange?[] Columns)
+/// <summary>How a fit compares patients of different hospitals.</summary>
+internal enum HospitalRule
+{
+    Pooled,
+
+    /// <summary>Pooled, until the <see cref="HospitalCheck"/> finds that this would mislead.</summary>
+    WithinIfConfounded,
+
+    Within,
+}
+
+/// <summary>One fit with differential privacy: fourteen sums approach its estimate, and measure it. Its parameters are
+/// an intercept, and then one slope for each standardised column. See NoisyFits.md.</summary>
+/// <param name="Index">Its place among the fits of its job.</param>
+/// <param name="Columns">The place of each of its columns in the <paramref name="Table"/>.</param>
+internal sealed record NoisyModel(int Index, NoisyColumns Table, INoisyFamily Family, ImmutableArray<int> Columns)
 {
     /// <summary>More parameters would need millions of patients.</summary>
     public const int MaxParameters = 60;
 
-    /// <summary>The parts of all twelve sums.</summary>
-    public const int Parts = ColumnScalingStage.Parts + WarmUpNewtonSteps.Parts + ClipNormStage.Parts
-        + FinalNewtonSteps.Parts;
+    /// <summary>The most rates of all baseline hazards together.</summary>
+    public const int MaxTimeCells = 192;
 
-    // A rule of thumb. CoverageTests compares it with the coefficients that the fits show.
-    private const double PatientsPerNoise = 26;
-    private const double EventsPerNoise = 8;
+    /// <summary>The parameters that the fit estimates. The others stay at 0, but its sums measure them too.</summary>
+    public required ImmutableArray<int> Free { get; init; }
 
-    /// <summary>The range of the offset; null if there is none.</summary>
-    public ValueRange? Offset { get; init; }
+    /// <summary>Sets of parameters that contain the <see cref="Free"/> ones. The job would like a fit of each.
+    /// </summary>
+    public ImmutableArray<ImmutableArray<int>> Extensions { get; init; } = [];
 
-    /// <summary>Whether the noisy histograms suggest that an input has a long tail.</summary>
-    public required Func<AnalysisState, bool> HasLongTail { get; init; }
+    public required HospitalRule Hospitals { get; init; }
 
-    public int Size => Family.Intercepts + Columns.Length;
+    /// <summary>An earlier fit. If that has compared patients within hospitals, this one does too.</summary>
+    public NoisyModel? Follows { get; init; }
 
-    /// <summary>The parameters of the indicators.</summary>
+    /// <summary>The number of baseline hazards at one hospital.</summary>
+    public int Strata { get; init; } = 1;
+
+    /// <summary>The times at which a Cox model predicts.</summary>
+    public ImmutableArray<double> Times { get; init; } = [];
+
+    /// <summary>Whether the outcome is the row's treatment, as in a propensity model.</summary>
+    public bool PredictsTreatment { get; init; }
+
+    /// <summary>Null if all rows have the same weight.</summary>
+    public PropensityPlan? Propensity { get; init; }
+
+    /// <summary>The place of a value that a row needs for this fit; null if it uses every row of the job.</summary>
+    public int? RequiredValue { get; init; }
+
+    /// <summary>Gives the parts of the budget that the fit may still take.</summary>
+    public required Func<AnalysisState, int> CountParts { get; init; }
+
+    public int Size => 1 + Columns.Length;
+
+    public NoisyCohort Cohort => Table.Cohort;
+
+    /// <summary>Whether the variance of the score can be any multiple of the information.</summary>
+    public bool HasDispersion => Family.OutcomeRange is not null || Propensity is not null;
+
+    /// <summary>The parameters of the columns that are 0 or 1.</summary>
     public IEnumerable<int> Indicators =>
-        Enumerable.Range(Family.Intercepts, Columns.Length).Where(k => Columns[k - Family.Intercepts] is null);
+        Enumerable.Range(1, Columns.Length).Where(k => Table.Ranges[Columns[k - 1]] is null);
 
-    /// <summary>The parameters of the other columns.</summary>
-    public IEnumerable<int> Numbers => Enumerable.Range(Family.Intercepts, Columns.Length).Except(Indicators);
+    /// <summary>The sums that follow the <see cref="WarmUpNewtonSteps"/>.</summary>
+    public IAnalysis[] ListMeasuringStages() => [new ClipNormStage(this), new FinalNewtonSteps(this)];
 
-    public static NoiseBudget PlanBudget(JobContext job) =>
-        new(job.Privacy) { Parts = Parts, MostCostlySum = FinalNewtonSteps.PartsOfStep };
+    public IAnalysis[] ListStages() => [new WarmUpNewtonSteps(this), .. ListMeasuringStages()];
 
-    /// <summary>What a fit needs to show its coefficients.</summary>
-    /// <param name="hasEvents">Whether the outcome is an event.</param>
-    public static SampleSizeRule CreateSampleSizeRule(int size, bool hasEvents) => noise =>
+    /// <summary>Null until the fit has begun.</summary>
+    public FitProgress? FindProgress(AnalysisState state) => state.Find<FitsInProgress>()?.Fits.ElementAtOrDefault(Index);
+
+    public CurrentFit Read(AnalysisState state) => new(this, state, FindProgress(state)!);
+
+    public AnalysisState Write(AnalysisState state, FitProgress progress)
     {
-        var patients = PatientsPerNoise * noise * size * Math.Sqrt(size);
-        var events = hasEvents ? EventsPerNoise * noise * size : 0;
-        return new RequiredSampleSize($"to show its {size} coefficients", patients, events);
-    };
+        var earlier = state.Find<FitsInProgress>()?.Fits ?? [];
+        var fits = Enumerable.Range(0, Math.Max(earlier.Length, Index + 1))
+            .Select(k => k == Index ? progress : earlier.ElementAtOrDefault(k));
+        return state.With(new FitsInProgress([.. fits]));
+    }
 
-    public AnalysisSequence ListSums() =>
-        new(new ColumnScalingStage(this), new WarmUpNewtonSteps(this), new ClipNormStage(this),
-            new FinalNewtonSteps(this));
-
-    /// <summary>A sum over the rows of the model.</summary>
-    public SumStep CreateSumStep(string name, int length, int parts, Func<IPatientQuery> query) =>
-        Cohort.CreateSumStep(name, parts, Cohort.CreateQuestion(length, query));
+    [StatePart("noisy-fits")]
+    private sealed record FitsInProgress(FitProgress?[] Fits);
 }

@@ -1,121 +1,157 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Protocol.Faults;
+using FedActors.Statistics.NoisySums;
 
 namespace FedActors.Statistics.NoisyFits;
 
-/// <summary>Five cautious steps of Newton's method approach the estimate. Each one also improves the
-/// <see cref="Whitening"/>.</summary>
+/// <summary>Six cautious steps of Newton's method approach the estimate. Each one also improves the fit's
+/// <see cref="Coordinates"/> and its cells.</summary>
 internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
 {
-    public const int Parts = Steps * PartsOfStep;
+    private const int Steps = 6;
 
-    private const int Steps = 5, PartsOfStep = 7;
+    // The first steps are long, and must not overshoot. Their sums say little about the final point.
+    private const int LongSteps = 2;
 
-    // The first steps are long, and must not overshoot.
-    private const int StepsWithOneWeight = 2;
+    // The limit of a score, as a multiple of its typical length.
+    private const double ScoreClipFactor = 2.5;
 
-    // The limit of a score, as a multiple of its expected length.
-    private const double ScoreClipFactor = 2.8;
-
-    // The score's noise may add this share to the variance. The information's noise may be this share of it.
+    // The score's noise may add this share to the variance.
     private const double ScoreNoise = 0.35;
-    private const double InformationNoise = 0.2;
 
     // One step lowers the assumed information of a direction to at most this share.
     private const double MaxFall = 0.01;
 
-    // A rare level may add this share of its limit to the information of a row.
-    private const double HeadroomOfLevel = 0.3;
+    // A rare level may lengthen a row's direction to this multiple of the information's limit.
+    private const double RoomOfLevel = 0.5;
 
-    private static readonly SumShares Shares = new(Score: 0.45, Meat: 0);
+    private static readonly SumPhase Short = new(ScoreShare: 0.6, InformationNoise: 0.2, CellNoise: 0.15, HasMeat: false);
+    private static readonly SumPhase Long = Short with { ScoreShare = 0.45, UsesCommonClipFactor = true };
 
     public AnalysisLimits Limits => field ??= new(Steps)
     {
         Sums = [FinalNewtonSteps.Sums],
-        Noise = [model.Cohort.PlanNoise(PartsOfStep, Steps)],
+        Noise = [model.Cohort.PlanNoise(FinalNewtonSteps.MaxParts, Steps)],
     };
 
-    public AnalysisState Start(AnalysisState before)
+    public MaxVectorLengths MaxVectorLengths => new(DerivativeSum.GetMaxLength(model));
+
+    public IEnumerable<Fault> FindFaults(int hospitals)
     {
-        var located = before.Find<ColumnLocationScales>()!;
-        var counts = located.Census;
-        var offset = model.Offset is null ? 0 : located.Scales[model.Columns.Length].Centre;
-        double[] point =
-            [.. counts.Intercepts.Select(intercept => intercept - offset), .. new double[model.Columns.Length]];
-        var shape = SymmetricMatrix.FromDiagonal([.. counts.Variances, .. model.Columns.Select(_ => counts.Variance)]);
-        return before.With(new Whitening(point, shape));
+        if (model.Hospitals == HospitalRule.Within && hospitals > HospitalSlots.MaxHospitals)
+            yield return new Fault(InputFaults.NotAllowedTogether,
+                $"With differential privacy, a model compares patients within at most {HospitalSlots.MaxHospitals} "
+                + "hospitals. A Cox model does so by default.", "job.hospitals-alike",
+                "If patients of different hospitals can be compared directly, set hospitals-alike = true and write no "
+                + "strata(hospital).");
     }
+
+    public AnalysisState Start(AnalysisState before) => model.Write(before, FitStart.Create(model, before));
 
     public Step? NextStep(AnalysisState state)
     {
         if (state.Sums >= Steps)
             return null;
-        var sum = Plan(state);
-        return model.CreateSumStep("approach", sum.Length, PartsOfStep, () => sum.CreateQuery(model.Family, state));
+        var fit = model.Read(state);
+        var sum = Plan(fit, state.Sums);
+        return fit.CreateSumStep(
+            "approach", sum.Length, fit.Progress.WarmUpParts, hospital => sum.CreateQuery(fit, hospital));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        var located = state.Find<ColumnLocationScales>()!;
-        var counts = located.Census;
-        var whitening = state.Find<Whitening>()!;
-        var found = Plan(state).Read(sum);
-        var information = ShrinkInformation(found.Information, counts.Patients);
-        var min = Math.Min(counts.Patients, 2 * found.Information.Edge);
-        var step = information.Apply(value => 1 / Math.Max(value, min)).Multiply(ShrinkScore(found));
-        var shape = whitening.Shape.Apply(Math.Sqrt).Sandwich(information).Multiply(1 / counts.Patients);
-        var point = whitening.TakeStep(whitening.Point, step, model, counts);
-        return state.With(new Whitening(point, LimitRareLevelNorms(shape, located)));
+        var fit = model.Read(state);
+        var found = Plan(fit, state.Sums).Read([.. sum.Totals], sum.Noise);
+        var information = ShrinkInformation(found.Information, fit.Patients);
+        var system = NewtonSystem.Create(fit, found) with
+        {
+            Measured = information,
+            Edge = Math.Min(fit.Patients, 2 * found.Information.Edge),
+        };
+        var step = system.Invert(model.Free).Multiply(ShrinkScore(found));
+        var point = fit.TakeStep(fit.Progress.Point, step);
+        var shape = information.Transform(fit.Coordinates.UnitSteps).Multiply(1 / fit.Patients);
+        var progress = CheckHospitals(fit, system, found.Hospitals, state.Sums - LongSteps);
+        return model.Write(state, progress with
+        {
+            Point = point,
+            Shape = LimitRareLevels(shape, found.Information.Noise / sum.Noise),
+            Times = progress.Times.Learn(found.Times, fit, point),
+            Hospitals = progress.IsWithinHospitals
+                ? progress.Hospitals.Learn(found.Hospitals, fit, point)
+                : progress.Hospitals,
+            Correction = ImproveCorrection(fit, found, state.Sums),
+            LastMove = Math.Min(1, fit.MeasureMove(step) / (model.Family.IsLinear ? Square(progress.Deviation) : 1)),
+            IsFar = [.. model.Extensions.Select(wider => NoisyCoefficients.IsClearlyFar(fit, system, wider))],
+        });
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    private static double Square(double value) => value * value;
 
     // Of the gap to the assumed information, only the part beyond the noise counts.
     private static SymmetricMatrix ShrinkInformation(NoisyMatrix found, double patients)
     {
         var size = found.Value.Size;
         var gap = found.Value.AddToDiagonal(-patients);
-        var ofNoise = found.Noise * found.Noise * size * (size + 1) / 2;
-        var belief = Math.Max(0, 1 - ofNoise / gap.SquaredNorm);
+        var belief = Math.Max(0, 1 - Square(found.Noise) * size * (size + 1) / 2 / gap.SquaredNorm);
         var min = Math.Clamp(belief * found.Edge / 2, MaxFall * patients, patients / 2);
         return gap.Multiply(belief).AddToDiagonal(patients).Apply(value => Math.Max(value, min));
     }
 
-    private DerivativeSum Plan(AnalysisState state)
+    private static DerivativeSum Plan(CurrentFit fit, int step)
     {
-        var located = state.Find<ColumnLocationScales>()!;
-        var counts = located.Census;
-        var whitening = state.Find<Whitening>()!;
-        var needed =
-            Math.Max(ScoreClipFactor * counts.Deviation * Math.Sqrt(model.Size), whitening.GetMinimumClipNorm(counts));
-        var noise = located.ComputeNoise(PartsOfStep);
-        var cheap = counts.Deviation * Math.Sqrt(ScoreNoise * counts.Patients * Shares.Score) / noise;
-        var limits = new RowClipNorms(RowClipNorms.Widen(needed, cheap), ChooseHeadroom(located), Meat: 0);
-        return new DerivativeSum(model.Size, limits, Shares)
-        {
-            UsesCommonClipFactor = state.Sums < StepsWithOneWeight,
-        };
+        var phase = step < LongSteps ? Long : Short;
+        var parts = fit.Progress.WarmUpParts;
+        var needed = Math.Max(ScoreClipFactor * fit.TypicalScore, fit.MinScoreLimit);
+        var affordable = fit.Progress.Deviation * Math.Sqrt(ScoreNoise * fit.Patients * phase.ScoreShare)
+            / fit.Count.ComputeNoise(parts);
+        return new DerivativeSum(fit, phase, RowLimits.Widen(needed, affordable), parts);
     }
 
-    private double ChooseHeadroom(ColumnLocationScales located) =>
-        RowClipNorms.ChooseHeadroom(
-            model.Size, located.Census.Patients, located.ComputeNoise(PartsOfStep), InformationNoise);
+    // The corrected score should not move with the propensity model. Later steps average, because they differ only by
+    // their noise.
+    private static double[][] ImproveCorrection(CurrentFit fit, NoisyDerivatives found, int step)
+    {
+        if (found.Cross.Length == 0)
+            return [];
+        var ofNoise = found.Cross.Length * found.Score.Length * Square(found.CrossNoise);
+        var belief = Math.Max(0, 1 - ofNoise / found.Cross.Sum(derivative => derivative.SquaredLength));
+        var gain = Math.Max(belief, 1.0 / (step + 1)) / fit.Patients;
+        return [.. fit.Progress.Correction.Zip(
+            found.Cross, (correction, derivative) => correction.Plus(fit.Coordinates.Restore(derivative), -gain))];
+    }
+
+    /// <param name="earlierSums">Those that the evidence holds; negative during the long steps.</param>
+    private static FitProgress CheckHospitals(CurrentFit fit, NewtonSystem system, CellSums found, int earlierSums)
+    {
+        var progress = fit.Progress;
+        if (progress.IsWithinHospitals || progress.Hospitals.Count == 0)
+            return progress;
+        var evidence = earlierSums > 0 ? progress.HospitalEvidence!.Add(found, earlierSums) : found;
+        return progress with
+        {
+            HospitalEvidence = evidence,
+            IsWithinHospitals = earlierSums >= 0 && HospitalCheck.IsConfounded(fit, system, evidence),
+        };
+    }
 
     // A step must not follow a score that is mostly noise.
     private double[] ShrinkScore(NoisyDerivatives found)
     {
         if (model.Family.IsLinear)
             return found.Score;
-        var ofNoise = model.Size * found.ScoreNoise * found.ScoreNoise;
-        var factor = Math.Max(0, 1 - ofNoise / DeterministicSum.Dot(found.Score, found.Score));
-        return Array.ConvertAll(found.Score, value => factor * value);
+        var signalToNoise = found.Score.Zip(found.ScoreNoise, (score, noise) => Square(score / noise)).Average();
+        return found.Score.Times(Math.Max(0, 1 - 1 / signalToNoise));
     }
 
     // Otherwise the rows of a rare level would get ever longer, until the limits clip them all.
-    private SymmetricMatrix LimitRareLevelNorms(SymmetricMatrix shape, ColumnLocationScales located)
+    private SymmetricMatrix LimitRareLevels(SymmetricMatrix shape, double informationLimit)
     {
-        var min = located.Census.Variance / (HeadroomOfLevel * ChooseHeadroom(located));
+        var min = shape.Rows[0][0] / (RoomOfLevel * informationLimit);
         var inverse = shape.Apply(value => 1 / value);
         var added = new double[model.Size];
         foreach (var k in model.Indicators)

@@ -1,11 +1,11 @@
 //  The warning about long tails in a regression with differential privacy
 //      Clipping gives extreme patients less weight. So the slope of a number with a long tail can differ from the
-//      ordinary one, even with the wider limit of ClipNormStage. A cap gives a model on which both fits agree.
+//      ordinary one, even though its interval is wider. A cap gives a model on which both fits agree.
 //  Sign:     the declared range reaches over five times as far above the number's centre as below it.
 //  Privacy:  centres and scales are those of the noisy histograms, so the warning costs no epsilon.
 
+using System.Collections.Immutable;
 using FedActors.Core.Results;
-using FedActors.Core.Steps;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
@@ -15,26 +15,22 @@ using FedActors.Tables.Formulas;
 namespace FedActors.Statistics.Regression;
 
 /// <summary>Finds the numbers of a formula that seem to have a long tail, and proposes a cap for each.</summary>
-/// <param name="slopes">The columns that <see cref="ColumnScalingStage"/> has measured.</param>
-internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily family)
+/// <param name="slopes">The columns of the fit's free parameters.</param>
+internal sealed class LongTails(FormulaModel model, ImmutableArray<DesignColumn> slopes, CurrentFit fit)
 {
     private const string CapFunction = "pmin";
-    private const double MaxAsymmetry = 5;
 
     // A cap lies this many scales above the centre. Rounding moves it by at most half a scale.
     private const double CapInScales = 4;
 
-    /// <summary>Whether an input has the sign, once the columns are measured.</summary>
-    public bool IsInInputs(AnalysisState state) => CapTerms(state.Find<ColumnLocationScales>()!.Scales).Count > 0;
-
     /// <summary>The result with one warning for all such numbers, if there are any.</summary>
-    public JobResult Warn(AnalysisState state, JobResult result)
+    public JobResult Warn(JobResult result)
     {
-        var scales = state.Find<ColumnLocationScales>()!.Scales;
-        var caps = CapTerms(scales);
+        var family = fit.Family;
+        var caps = CapTerms(fit.Scales);
         // A cap on a count would bias a rate, because it ignores the offset.
         var mayCapOutcome = family.OutcomeRange is not null && model.Formula.Offsets.IsEmpty;
-        if (mayCapOutcome && ChooseCap(model.Outcome, scales[^1], isCount: !family.IsLinear) is { } cap)
+        if (mayCapOutcome && ChooseCap(model.Outcome, fit.OutcomeScale, isCount: !family.IsLinear) is { } cap)
             caps[$"{model.Formula.Response}"] = cap;
         if (caps.Count == 0)
             return result;
@@ -51,7 +47,7 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
     {
         var caps = new OrderedDictionary<string, double>();
         var ordinary = new HashSet<string>();
-        foreach (var (column, scale) in slopes.Columns.Zip(scales))
+        foreach (var (column, scale) in slopes.Zip(scales))
         {
             if (column.Factors is not [{ Variable: { Spline: null } variable }])
                 continue;
@@ -75,7 +71,7 @@ internal sealed class LongTails(FormulaModel model, Design slopes, INoisyFamily 
         if (value.Kind != ValueKind.Number || value.Name.Contains($"{CapFunction}(", StringComparison.Ordinal))
             return null;
         var (low, high) = value.Range;
-        if (high - found.Centre <= MaxAsymmetry * (found.Centre - low))
+        if (!found.IsLopsidedIn(value.Range) || found.Centre - low > high - found.Centre)
             return null;
         var end = found.Centre + CapInScales * found.Scale;
         var cap = Enumerable.Range(1, 15).Select(digits => NumberText.Round(end, digits))

@@ -26,8 +26,8 @@ namespace FedActors.Statistics.Regression;
 /// covariate balance.</summary>
 internal sealed class PropensityWeights : IAnalysis
 {
-    // Austin's usual limit for a standardised difference.
-    private const double MaxBalancedSmd = 0.1;
+    /// <summary>Austin's usual limit for a standardised difference.</summary>
+    public const double MaxBalancedSmd = 0.1;
 
     // A variance below this share of the squared mean is a rounding error.
     private const double MinVariance = 1e-12;
@@ -93,6 +93,24 @@ internal sealed class PropensityWeights : IAnalysis
             : settings with { Formula = $"{formula.Text} + strata(hospital)" };
     }
 
+    /// <summary>Completes "Rows were weighted for".</summary>
+    public static string Describe(Estimand estimand) => estimand switch
+    {
+        Estimand.Ate => "the average treatment effect (inverse probability weights)",
+        Estimand.Att => "the average effect among the treated",
+        _ => "the average effect in the overlap population (overlap weights)",
+    };
+
+    /// <summary>The result with a warning about these unbalanced terms, if there are any.</summary>
+    public static JobResult WarnOfImbalance(JobResult result, string[] terms)
+    {
+        if (terms.Length == 0)
+            return result;
+        return result.Warn(AnalysisFaults.AssumptionDoubtful, "After weighting, the arms still differ by more than "
+            + Invariant($"{MaxBalancedSmd} standard deviations in {TruncatedList.Quote(terms)}. ")
+            + "Improve the propensity model.", terms);
+    }
+
     /// <exception cref="FaultException">FA-4060: the propensity model has no finite fit.</exception>
     public AnalysisState Start(AnalysisState before)
     {
@@ -140,18 +158,13 @@ internal sealed class PropensityWeights : IAnalysis
         result = result.Add(BalanceRow.Table.Write([.. rows, hospitals.ToBalanceRow()]))
             .Add(ArmSizeRow.Table.Write(sizes))
             .Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}. Rows were weighted "
-                + $"for {DescribeEstimand()}, without trimming. The standard errors treat the weights as known. A "
+                + $"for {Describe(_estimand)}, without trimming. The standard errors treat the weights as known. A "
                 + "standardised mean difference divides by the square root of the mean of both arms' unweighted "
                 + "variances.");
         if (_model.Outcome is { Column.Values: [_, var treated] })
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
         string[] unbalanced = [.. rows.Where(row => Math.Abs(row.SmdAfter) > MaxBalancedSmd).Select(row => row.Term)];
-        if (unbalanced.Length > 0)
-            result = result.Warn(AnalysisFaults.AssumptionDoubtful,
-                "After weighting, the arms still differ by more than "
-                + Invariant($"{MaxBalancedSmd} standard deviations in {TruncatedList.Quote(unbalanced)}. ")
-                + "Improve the propensity model.",
-                unbalanced);
+        result = WarnOfImbalance(result, unbalanced);
         if (arms.Any(arm => arm.EffectiveSize < arm.Rows / 10))
             result = result.Warn(AnalysisFaults.AssumptionDoubtful, "A few patients have most of the weight of an arm: "
                 + "its effective size is below a tenth of its rows. Consider estimand = overlap.");
@@ -219,13 +232,6 @@ internal sealed class PropensityWeights : IAnalysis
         return new FitInput(_model.CreateMethod(design),
             (patients, _) => new(_model.Tabulate(design, _selection.Apply(patients), weights: null)));
     }
-
-    private string DescribeEstimand() => _estimand switch
-    {
-        Estimand.Ate => "the average treatment effect (inverse probability weights)",
-        Estimand.Att => "the average effect among the treated",
-        _ => "the average effect in the overlap population (overlap weights)",
-    };
 
     private double[] SumArms(AnalysisState state, JobPatients patients)
     {

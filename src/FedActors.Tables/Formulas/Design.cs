@@ -100,6 +100,14 @@ public sealed class Design
         Columns = [.. columns];
     }
 
+    /// <summary>A design of these columns, which can come from several formulas. None is an intercept.</summary>
+    /// <param name="levelsOf">The levels of a category that patients have.</param>
+    public Design(IEnumerable<DesignColumn> columns, Func<Variable, ImmutableArray<int>> levelsOf)
+    {
+        _getLevels = levelsOf;
+        Columns = [.. columns];
+    }
+
     /// <summary>Whether the first column is the intercept.</summary>
     public bool HasIntercept { get; }
 

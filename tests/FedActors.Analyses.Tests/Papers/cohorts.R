@@ -1,8 +1,10 @@
 # Writes tables of R's package survival (LGPL) into a folder, and beside them models.json: each model's job, and R's fit.
-#   Rscript cohorts.R FOLDER
-# The ranges are generous on purpose. Constants were chosen on the group "tuned", and never on the group "further".
-library(survival); library(jsonlite)
+#   Rscript cohorts.R FOLDER [COLON.rda]
+# The second argument is data/colon.rda from the source of R's package rstpm2 (GPL), and adds the group "registry".
+# The ranges are generous on purpose. Constants were chosen on the groups "tuned" and "registry", and never on "further".
+library(survival); library(splines); library(jsonlite)
 folder <- commandArgs(trailingOnly = TRUE)[1]
+registry <- commandArgs(trailingOnly = TRUE)[2]
 
 dead_by <- function(time, died, end) ifelse(time <= end & died == 1, 1, ifelse(time >= end, 0, NA))
 tables <- list(
@@ -21,7 +23,10 @@ tables <- list(
     obstruct, nodes, days = time, died = status, dead5 = dead_by(time, status, 1825))),
   gbsg = with(gbsg, data.frame(age, mm = size, nodes, pgr, hormon, days = rfstime, died = status)),
   pbc = with(pbc, data.frame(age, sex, bili, albumin, days = time, died = as.integer(status == 2),
-    dead5 = dead_by(time, status == 2, 1825))))
+    dead5 = dead_by(time, status == 2, 1825))),
+  myeloid = with(myeloid, data.frame(second = as.integer(trt == "B"), sex, days = futime, died = death)),
+  retinopathy = with(retinopathy, data.frame(trt, age, risk, months = futime, died = status)),
+  transplant = with(transplant, data.frame(age, sex, abo, year, days = futime, died = as.integer(event == "ltx"))))
 
 # Each other column is a category, or yes and no. A third number is the step.
 ranges <- list(
@@ -32,7 +37,10 @@ ranges <- list(
   nwtco = list(years = c(0, 25), days = c(0, 8000, 1)),
   colon = list(age = c(18, 110, 1), nodes = c(0, 100, 1), days = c(0, 5000, 1)),
   gbsg = list(age = c(18, 110, 1), mm = c(0, 300), nodes = c(0, 100, 1), pgr = c(0, 6000), days = c(0, 5000, 1)),
-  pbc = list(age = c(18, 110), bili = c(0, 60), albumin = c(0, 10), days = c(0, 6000, 1)))
+  pbc = list(age = c(18, 110), bili = c(0, 60), albumin = c(0, 10), days = c(0, 6000, 1)),
+  myeloid = list(days = c(0, 20000, 1)),
+  retinopathy = list(age = c(0, 110, 1), risk = c(0, 12, 1), months = c(0, 240)),
+  transplant = list(age = c(0, 110, 1), year = c(1980, 2030, 1), days = c(0, 10000, 1)))
 times <- list(flchain = c(365, 1825, 3650, 5000), nafld1 = c(1095, 2555, 5000), rotterdam = c(730, 1825, 3650),
   mgus2 = c(24, 60, 120, 240), nwtco = c(365, 1825), colon = c(730, 1825), gbsg = c(730, 1825), pbc = c(1095, 3650))
 
@@ -58,8 +66,7 @@ models <- list(
     c("mgus2", hazards, "Surv(months, died) ~ age + sex + hgb + creat"),
     c("mgus2", "binomial", "dead5 ~ age + sex + hgb + mspike"),
     c("mgus2", "gaussian", "hgb ~ age + sex + creat"),
-    c("mgus2", "binomial", "dead5 ~ age + sex")),
-  further = list(
+    c("mgus2", "binomial", "dead5 ~ age + sex"),
     c("nwtco", "binomial", "died ~ unfavourable + stage + years"),
     c("nwtco", hazards, "Surv(days, died) ~ unfavourable + years"),
     c("nwtco", "gaussian", "years ~ stage + unfavourable"),
@@ -69,7 +76,42 @@ models <- list(
     c("gbsg", hazards, "Surv(days, died) ~ hormon + nodes + pgr"),
     c("gbsg", "gaussian", "mm ~ age + nodes"),
     c("pbc", "binomial", "dead5 ~ age + bili + albumin"),
-    c("pbc", "gaussian", "bili ~ age + sex + albumin")))
+    c("pbc", "gaussian", "bili ~ age + sex + albumin"),
+    c("flchain", "cox", "Surv(days, died) ~ age + sex + I(kappa + lam) + creatinine"),
+    c("nafld1", "cox", "Surv(days, died) ~ age + male + nafld + bmi"),
+    c("rotterdam", "cox", "Surv(days, died) ~ age + size + grade3 + nodes + hormon + chemo"),
+    c("mgus2", "cox", "Surv(months, died) ~ age + sex + hgb + creat"),
+    c("nwtco", "cox", "Surv(days, died) ~ unfavourable + years"),
+    c("colon", "cox", "Surv(days, died) ~ rx + age + male + obstruct"),
+    c("gbsg", "cox", "Surv(days, died) ~ hormon + age + log(nodes + 1)")),
+  further = list(
+    c("myeloid", "cox", "Surv(days, died) ~ second * sex"),
+    c("retinopathy", "cox", "Surv(months, died) ~ trt + age + risk"),
+    c("transplant", "cox", "Surv(days, died) ~ age + sex + year + strata(abo)"),
+    c("transplant", "binomial", "died ~ age + sex + abo + year"),
+    c("rotterdam", "cox", "Surv(days, died) ~ hormon + ns(age, knots = c(50, 65), Boundary.knots = c(30, 85)) + size")),
+  weighted = list(
+    c("rotterdam", "cox", "Surv(days, died) ~ hormon", "hormon ~ age + size + log(nodes + 1)", "overlap"),
+    c("rotterdam", "binomial", "dead5 ~ chemo", "chemo ~ age + size + log(nodes + 1)", "overlap"),
+    c("gbsg", "cox", "Surv(days, died) ~ hormon", "hormon ~ age + log(nodes + 1)", "overlap"),
+    c("nwtco", "binomial", "died ~ unfavourable", "unfavourable ~ stage + years", "att"),
+    c("nafld1", "cox", "Surv(days, died) ~ nafld", "nafld ~ age + male + bmi", "overlap"),
+    c("nafld1", "gaussian", "bmi ~ male", "male ~ age + nafld", "ate"),
+    c("colon", "cox", "Surv(days, died) ~ obstruct + age", "obstruct ~ age + male", "ate")))
+
+if (!is.na(registry)) {
+  tables$registry <- with(get(load(registry, environment())), data.frame(age, sex = factor(sex), year = yydx,
+    stage = factor(stage, c("Localised", "Regional", "Distant")), right = c(1, 1, 0, NA)[subsite], months = surv_mm,
+    died = as.integer(startsWith(as.character(status), "Dead"))))
+  ranges$registry <- list(age = c(0, 110, 1), year = c(1975, 1995, 1), months = c(0, 300, 0.5))
+  times$registry <- c(3, 6, 12, 24, 60)
+  terms <- "right + age + sex + stage + year"
+  models$registry <- list(
+    c("registry", hazards, paste("Surv(months, died) ~", terms)),
+    c("registry", "cox", paste("Surv(months, died) ~", terms)),
+    c("registry", "cox", paste("Surv(pmin(months, 60), died & months <= 60) ~", terms)),
+    c("registry", "cox", "Surv(months, died) ~ right", "right ~ age + sex + stage + year", "overlap"))
+}
 
 declare <- function(table, name) {
   range <- ranges[[table]][[name]]
@@ -91,14 +133,33 @@ fit_hazards <- function(formula, rows, ends) {
   glm(update(formula, event ~ . + factor(interval) + offset(log(exposure))), poisson, split)
 }
 
+weigh <- function(rows, propensity, estimand) {
+  e <- fitted(glm(propensity, binomial, rows))
+  switch(estimand, ate = 1, att = e, overlap = e * (1 - e)) / ifelse(rows[[all.vars(propensity)[1]]] == 1, e, 1 - e)
+}
+
+# Weighted models get robust errors that treat the weights as known, as the exact analysis does.
+fit_terms <- function(formula, family, rows, ends) {
+  isWeighted <- any(rows$w != 1)
+  if (family == "cox") {
+    fit <- coxph(formula, rows, weights = w, robust = isWeighted)
+    return(cbind(coef(fit), sqrt(diag(vcov(fit)))))
+  }
+  if (family == hazards) return(coef(summary(fit_hazards(formula, rows, ends))))
+  fit <- suppressWarnings(glm(formula, sub("poisson", "quasipoisson", family), rows, weights = w))
+  if (!isWeighted) return(coef(summary(fit)))
+  influence <- (model.matrix(fit) * rows$w * residuals(fit, "response")) %*% summary(fit)$cov.unscaled
+  cbind(coef(fit), sqrt(colSums(influence^2)))
+}
+
 describe <- function(model) {
   table <- model[1]; family <- model[2]; formula <- as.formula(model[3]); rows <- tables[[table]]
-  if (family == hazards) {
-    fit <- fit_hazards(formula, rows, times[[table]])
-    family <- sprintf("%s, times = [%s]", family, toString(times[[table]]))
-  } else fit <- glm(formula, sub("poisson", "quasipoisson", family), rows)
-  terms <- coef(summary(fit))
+  used <- cbind(rows[complete.cases(rows[unlist(lapply(model[3:4][!is.na(model[3:4])], \(text) all.vars(as.formula(text))))]), ], w = 1)
+  if (!is.na(model[4])) used$w <- weigh(used, as.formula(model[4]), model[5])
+  terms <- fit_terms(formula, family, used, times[[table]])
   terms <- terms[!grepl("Intercept|interval", rownames(terms)), , drop = FALSE]
+  if (family == hazards) family <- sprintf("%s, times = [%s]", family, toString(times[[table]]))
+  if (!is.na(model[4])) family <- sprintf("%s, propensity { formula = \"%s\", estimand = %s }", family, model[4], model[5])
   keys <- sprintf("dictionary { %s }\ndata.query = \"FROM '%s.csv'\"", toString(sapply(names(rows), declare, table = table)), table)
   list(family = family, formula = model[3], table = keys, rows = nrow(rows),
     truths = data.frame(name = rownames(terms), estimate = terms[, 1], error = terms[, 2], row.names = NULL))

@@ -1,0 +1,73 @@
+using FedActors.Core.Numerics;
+
+namespace FedActors.Statistics.NoisyFits;
+
+/// <summary>How much the final score of a fit varies, by sampling and by everything that privacy adds.</summary>
+internal sealed class ScoreCovariance
+{
+    // How far the dispersion may be from what was expected before the final sums, as a share of it.
+    private const double PriorDeviation = 0.25;
+
+    // So much of the gap between meat and information may be noise, as a share of the noise's edge.
+    private const double ExcessByChance = 0.6, ShortfallByChance = 1.2;
+
+    // The bias from clipping the hidden end of a long tail is of the size of the noise, and more for a rate.
+    private const double TailAllowance = 1, TailAllowanceOfRate = 4;
+
+    /// <param name="step">From the point of the sums to the estimate.</param>
+    /// <param name="hasLostTerms">Whether that step removes terms, which then add to the residuals.</param>
+    public ScoreCovariance(CurrentFit fit, NoisyDerivatives found, NewtonSystem system, double[] step, bool hasLostTerms)
+    {
+        var information = system.GetInformation();
+        Dispersion = EstimateDispersion(fit, found);
+
+        // The measured meat is too noisy to stand alone, so only its clear departures from the model count.
+        var gap = found.Meat.Value.Add(found.Information.Value.Multiply(-Dispersion));
+        var departure = gap.Apply(value => value > 0
+            ? Math.Max(0, value - ExcessByChance * found.Meat.Edge)
+            : Math.Min(0, value + ShortfallByChance * found.Meat.Edge));
+        var ofLostTerms = hasLostTerms ? step.SquaredLength : 0;
+        Sampling = information.Multiply(Dispersion + ofLostTerms).Add(departure)
+            .Apply(value => Math.Max(value, 0.01 * Dispersion * system.Edge));
+
+        var ofStep = found.Information.Noise * found.Information.Noise * step.SquaredLength / 2;
+        Noise = AddPropensityNoise(fit, found, AllowForTails(fit, found, system.Noise.AddToDiagonal(ofStep)));
+    }
+
+    /// <summary>The usual ratio of the meat to the information.</summary>
+    public double Dispersion { get; }
+
+    public SymmetricMatrix Sampling { get; }
+
+    public SymmetricMatrix Noise { get; }
+
+    private static double EstimateDispersion(CurrentFit fit, NoisyDerivatives found)
+    {
+        var information = Math.Max(found.Information.Value.Trace, found.Information.Edge);
+        var expected = fit.Progress.Deviation * fit.Progress.Deviation;
+        var measured = Math.Max(found.Meat.Value.Trace / information, fit.Model.HasDispersion ? expected / 2 : 1);
+        var noise = found.Meat.Noise * Math.Sqrt(fit.Model.Size) / information / (PriorDeviation * expected);
+        return expected + (measured - expected) / (1 + noise * noise);
+    }
+
+    private static SymmetricMatrix AllowForTails(CurrentFit fit, NoisyDerivatives found, SymmetricMatrix noise)
+    {
+        var allowance = fit.Family.IsLogLinear ? TailAllowanceOfRate : TailAllowance;
+        foreach (var parameter in fit.LongTails)
+        {
+            var axis = fit.Coordinates.Axes[parameter];
+            var variance = found.ScoreNoise[parameter] * found.ScoreNoise[parameter];
+            noise = noise.AddOuter(axis, allowance * variance / axis.SquaredLength);
+        }
+        return noise;
+    }
+
+    // What the correction has left of the score's derivative still passes on the propensity model's noise.
+    private static SymmetricMatrix AddPropensityNoise(CurrentFit fit, NoisyDerivatives found, SymmetricMatrix noise)
+    {
+        if (fit.Propensity is not { } propensity)
+            return noise;
+        var variance = new NoisyCoefficients(propensity).PointNoise;
+        return found.Cross.Aggregate(noise, (sum, derivative) => sum.AddOuter(derivative, variance));
+    }
+}
