@@ -9,7 +9,7 @@ namespace FedActors.Statistics.NoisyFits;
 internal sealed record BaselineGrid(double[] Ends, double[] Levels)
 {
     /// <summary>Of a Cox model.</summary>
-    public const int MinIntervals = 3, MaxIntervals = TimeHistogramStage.MaxBins / 2;
+    public const int MinIntervals = 4, MaxIntervals = TimeHistogramStage.MaxBins / 2;
 
     // An interval's events, as a multiple of the noise of a count that takes the fit's whole budget.
     private const double EventsPerNoise = 50;

@@ -101,8 +101,8 @@ internal sealed record CellSums(double[] Weights, double[] Residuals, double[][]
     // A weight counts as at least this multiple of its noise.
     private const double MinSignalToNoise = 2;
 
-    /// <summary>Whether the average cell stands out from the noise.</summary>
-    public bool IsResolved => Weights.Sum() >= MinSignalToNoise * Noise.Weight * Weights.Length;
+    /// <summary>Whether the average cell is at least as large as its noise.</summary>
+    public bool IsResolved => Weights.Sum() >= Noise.Weight * Weights.Length;
 
     /// <summary>The sums with positive weights, and without what all cells share. That belongs to the intercept.
     /// </summary>

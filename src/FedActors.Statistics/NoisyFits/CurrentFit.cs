@@ -11,8 +11,8 @@ internal sealed class CurrentFit(NoisyModel model, AnalysisState state, FitProgr
     /// <summary>Nearly all values of an ordinary column are within this many standard deviations of its mean.</summary>
     public const double UsualReach = 2.5;
 
-    // A longer tail counts as this long. The interval allows for the rest.
-    private const double MaxReach = 14;
+    /// <summary>A longer tail counts as this long. The interval allows for the rest.</summary>
+    public const double MaxReach = 14;
 
     // Few readers need the intercept, so it takes more noise and leaves room for the slopes.
     private const double InterceptWeight = 0.5;
@@ -69,7 +69,11 @@ internal sealed class CurrentFit(NoisyModel model, AnalysisState state, FitProgr
     /// <summary>No clipping norm may be smaller than the score of an ordinary event. Rare events can hide in the noise
     /// of a histogram, and a fit that clips them all finds none.</summary>
     public double MinScoreLimit =>
-        EventReach * EstimateNullModel(model, state).OutcomeStep * Math.Sqrt(Weights.SquaredLength / Variance);
+        EventReach * HeavyWeight * EstimateNullModel(model, state).OutcomeStep
+        * Math.Sqrt(Weights.SquaredLength / Variance);
+
+    /// <inheritdoc cref="RowWeighting.EstimateHeavyWeight"/>
+    public double HeavyWeight => RowWeighting.EstimateHeavyWeight(model, state);
 
     public static NullModelEstimate EstimateNullModel(NoisyModel model, AnalysisState state)
     {
@@ -96,6 +100,15 @@ internal sealed class CurrentFit(NoisyModel model, AnalysisState state, FitProgr
         return [.. from.Select((value, k) => model.Free.Contains(k) ? value + change[k] : 0)];
     }
 
+    /// <summary>How many standard deviations a column's range reaches from its mean.</summary>
+    public double MeasureReach(int parameter)
+    {
+        var (low, high) = model.Table.Ranges[model.Columns[parameter - 1]] ?? ValueRange.YesOrNo;
+        var scale = Scales[parameter - 1];
+        var mean = Coordinates.Means[parameter];
+        return Math.Max(mean - scale.Standardise(low), scale.Standardise(high) - mean) / Coordinates.Spreads[parameter];
+    }
+
     /// <summary>The mean square by which a step changes the linear predictor.</summary>
     public double MeasureMove(double[] step) => step.SquaredLength / Variance;
 
@@ -108,14 +121,8 @@ internal sealed class CurrentFit(NoisyModel model, AnalysisState state, FitProgr
 
     private double Weigh(int parameter)
     {
-        var declared = model.Table.Ranges[model.Columns[parameter - 1]];
-        if (declared is not null && !HasLongTail(parameter))
-            return 1;
-        var (low, high) = declared ?? ValueRange.YesOrNo;
-        var scale = Scales[parameter - 1];
-        var mean = Coordinates.Means[parameter];
-        var distance = Math.Max(mean - scale.Standardise(low), scale.Standardise(high) - mean);
-        return 1 / ComputeStretch(Math.Min(MaxReach, distance / Coordinates.Spreads[parameter]));
+        var isOrdinary = model.Table.Ranges[model.Columns[parameter - 1]] is not null && !HasLongTail(parameter);
+        return isOrdinary ? 1 : 1 / ComputeStretch(Math.Min(MaxReach, MeasureReach(parameter)));
     }
 
     private double[] LimitChange(double[] change)

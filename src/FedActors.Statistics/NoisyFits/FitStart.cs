@@ -22,7 +22,9 @@ internal static class FitStart
         var parts = model.CountParts(state);
         var noise = count.ComputeNoise(parts);
         var informative = model.Family.OutcomeRange is null ? Math.Sqrt(Math.Min(2, 4 * start.Variance)) : 1;
-        var share = WarmUpSharePerNoise * model.Size * Math.Sqrt(model.Size) * noise / (informative * count.Patients);
+        var heavy = RowWeighting.EstimateHeavyWeight(model, state);
+        var share = WarmUpSharePerNoise * heavy * model.Size * Math.Sqrt(model.Size) * noise
+            / (informative * count.Patients);
         var rule = ChooseRule(model, state);
         var hospitals = rule == HospitalRule.Pooled ? 0 : count.Hospitals.Count;
         var shape = SymmetricMatrix.FromDiagonal([.. Enumerable.Repeat(start.Variance, model.Size)]);
@@ -30,7 +32,7 @@ internal static class FitStart
         {
             WarmUpParts = Math.Max(1, (int)(parts * Math.Clamp(share, MinWarmUpShare, MaxWarmUpShare))),
             ClipParts = Math.Max(1, (int)(parts * ClipShare)),
-            Deviation = start.Deviation,
+            Deviation = start.Deviation * Math.Sqrt((1 + heavy) / 2),
             Hospitals = CellIntercepts.Create(new double[hospitals], model.Size),
             IsWithinHospitals = rule == HospitalRule.Within,
             Correction = [.. Enumerable.Repeat(new double[model.Size], CountDirections(model, state))],

@@ -1,7 +1,8 @@
 //  Proportional hazards with differential privacy
 //      Each interval has its own rate. A row's part in an interval is a Poisson count of 0 or 1, with the time that
-//      they spent there as its exposure. As the intervals shrink, the coefficients become those of Cox's model.
-//  Source:   Holford, Biometrics 1980;36:299. Breslow, Biometrics 1974;30:89.
+//      they spent there as its exposure. A Cox model uses only the interval of an event and not its time, so the shape
+//      of the hazard within an interval does not matter. As the intervals shrink, this is the partial likelihood.
+//  Source:   Holford, Biometrics 1980;36:299. Prentice, Gloeckler, Biometrics 1978;34:57.
 
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
@@ -15,6 +16,9 @@ namespace FedActors.Statistics.NoisyFits;
 /// interval, and later time adds no hazard.</param>
 internal sealed record NoisyHazards(ImmutableArray<double> Ends, bool EndsFollowUp) : INoisyFamily
 {
+    // Below this, rounding spoils the derivatives of an event.
+    private const double MinHazard = 1e-6;
+
     public static NoisyHazards Cox { get; } = new([], EndsFollowUp: false);
 
     public bool IsLinear => false;
@@ -43,7 +47,20 @@ internal sealed record NoisyHazards(ImmutableArray<double> Ends, bool EndsFollow
             variances[k] = Subnormals.Flush(relativeHazard * rates[k] * ComputeExposure(k, row.Time));
             residuals[k] = -variances[k];
         }
-        residuals[Math.Min(TimeGrid.Find(Ends, row.Time), rates.Length - 1)] += HasEvent(row) ? 1 : 0;
+        var last = Math.Min(TimeGrid.Find(Ends, row.Time), rates.Length - 1);
+        var ofEvent = EndsFollowUp
+            ? (Residual: 1 - variances[last], Variance: variances[last])
+            : EvaluateGroupedEvent(relativeHazard * rates[last]);
+        if (HasEvent(row))
+            (residuals[last], variances[last]) = ofEvent;
+    }
+
+    // The derivatives of log(1 - exp(-hazard)) by the logarithm of the interval's cumulative hazard.
+    private static (double Residual, double Variance) EvaluateGroupedEvent(double hazard)
+    {
+        hazard = Math.Clamp(hazard, MinHazard, NoisyGlm.MaxPredictor);
+        var residual = hazard / (Math.Exp(hazard) - 1);
+        return (residual, residual * (hazard + residual - 1));
     }
 
     private double GetStart(int interval) => interval == 0 ? 0 : Ends[interval - 1];

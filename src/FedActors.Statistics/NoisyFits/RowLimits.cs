@@ -20,7 +20,7 @@ internal sealed record RowLimits(
 {
     // The least limits, as multiples of a typical patient's part.
     private const double InformationRoom = 3.5, MeatRoom = 9, CrossRoom = 5;
-    private const double WeightRoom = 10, ResidualRoom = 5, DriftRoom = 5;
+    private const double WeightRoom = 7, ResidualRoom = 5, DriftRoom = 5;
 
     // As a multiple of the needed limit.
     private const double AmpleRoom = 5;
@@ -35,11 +35,15 @@ internal sealed record RowLimits(
     public static RowLimits Choose(CurrentFit fit, SumPhase phase, double score, double noise)
     {
         var size = fit.Model.Size;
-        var deviation = fit.Progress.Deviation;
-        var room = Widen(1, phase.InformationNoise * fit.Patients / (noise * InformationRoom * size * Math.Sqrt(2 * size)));
-        var cross = Math.Sqrt(room * size * fit.Progress.Correction.Length) * CrossRoom * deviation;
+        var heavy = fit.HeavyWeight;
+
+        // Weights raise the deviation, and a heavy patient's residual lies above it by as much again.
+        var residual = fit.Progress.Deviation * Math.Sqrt(heavy);
+        var information = InformationRoom * size * heavy;
+        var room = Widen(1, phase.InformationNoise * fit.Patients / (noise * information * Math.Sqrt(2 * size)));
+        var cross = Math.Sqrt(room * size * fit.Progress.Correction.Length) * CrossRoom * residual;
         return new RowLimits(
-            score, room * InformationRoom * size, room * MeatRoom * size * deviation * deviation, cross,
+            score, room * information, room * MeatRoom * size * residual * residual, cross,
             ChooseForCells(fit.Progress.Times.Count), ChooseForCells(fit.Progress.Hospitals.Count));
 
         CellScales ChooseForCells(int cells)
@@ -47,8 +51,9 @@ internal sealed record RowLimits(
             var affordable = phase.CellNoise * fit.Patients * fit.Variance / Math.Max(1, cells) / noise;
             var root = Math.Sqrt(fit.Variance);
             return new CellScales(
-                Widen(WeightRoom * fit.Variance, 2 * affordable), deviation * Widen(ResidualRoom * root, affordable),
-                Widen(DriftRoom * root * Math.Sqrt(size), affordable / root));
+                Widen(WeightRoom * heavy * fit.Variance, 2 * affordable),
+                Widen(ResidualRoom * residual * root, fit.Progress.Deviation * affordable),
+                Widen(DriftRoom * heavy * root * Math.Sqrt(size), affordable / root));
         }
     }
 }

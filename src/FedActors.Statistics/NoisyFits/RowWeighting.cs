@@ -6,6 +6,7 @@
 //  Source:   Li, Morgan, Zaslavsky, JASA 2018;113:390 (weights). Newey, McFadden, Handb. Econom. 1994;4:2111,
 //            section 6 (two-step estimators).
 
+using FedActors.Core.Steps;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
@@ -28,6 +29,9 @@ internal sealed class RowWeighting
 {
     // Keeps a weight finite.
     private const double MinPropensity = 1e-6;
+
+    // Only overlap weights have a bound. The others vary about this much more.
+    private const double UnboundedFactor = 1.5;
 
     private static readonly NoisyGlm.Logistic Logistic = new();
 
@@ -61,6 +65,16 @@ internal sealed class RowWeighting
     /// <summary>The weights of a fit's rows; null if it has none.</summary>
     public static RowWeighting? Create(CurrentFit fit, int hospital) =>
         fit.Propensity is { } fitted ? new RowWeighting(fit.Model.Propensity!, fitted, hospital) : null;
+
+    /// <summary>The usual weight of a patient in the smaller arm; 1 for a model without weights.</summary>
+    public static double EstimateHeavyWeight(NoisyModel model, AnalysisState state)
+    {
+        if (model.Propensity is not { } plan)
+            return 1;
+        var variance = plan.Model.FindProgress(state)!.Shape.Rows[0][0];
+        var smallerShare = (1 - Math.Sqrt(Math.Max(0, 1 - 4 * variance))) / 2;
+        return (plan.FavoursUntreated ? 1 : UnboundedFactor) / (2 * smallerShare);
+    }
 
     /// <summary>The propensity model's parameters, and any intercepts of hospitals.</summary>
     public static int CountDirections(CurrentFit propensity) =>

@@ -12,7 +12,7 @@ internal sealed class ScoreCovariance
     private const double ExcessByChance = 0.6, ShortfallByChance = 1.2;
 
     // The bias from clipping the hidden end of a long tail is of the size of the noise, and more for a rate.
-    private const double TailAllowance = 1, TailAllowanceOfRate = 4;
+    private const double MaxTailAllowance = 1, MaxTailAllowanceOfRate = 4;
 
     /// <param name="step">From the point of the sums to the estimate.</param>
     /// <param name="hasLostTerms">Whether that step removes terms, which then add to the residuals.</param>
@@ -52,9 +52,10 @@ internal sealed class ScoreCovariance
 
     private static SymmetricMatrix AllowForTails(CurrentFit fit, NoisyDerivatives found, SymmetricMatrix noise)
     {
-        var allowance = fit.Family.IsLogLinear ? TailAllowanceOfRate : TailAllowance;
+        var most = fit.Family.IsLogLinear ? MaxTailAllowanceOfRate : MaxTailAllowance;
         foreach (var parameter in fit.LongTails)
         {
+            var allowance = Math.Min(most, fit.MeasureReach(parameter) / CurrentFit.MaxReach);
             var axis = fit.Coordinates.Axes[parameter];
             var variance = found.ScoreNoise[parameter] * found.ScoreNoise[parameter];
             noise = noise.AddOuter(axis, allowance * variance / axis.SquaredLength);

@@ -106,7 +106,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
     {
         var phase = step < LongSteps ? Long : Short;
         var parts = fit.Progress.WarmUpParts;
-        var needed = Math.Max(ScoreClipFactor * fit.TypicalScore, fit.MinScoreLimit);
+        var needed = Math.Max(ScoreClipFactor * Math.Sqrt(fit.HeavyWeight) * fit.TypicalScore, fit.MinScoreLimit);
         var affordable = fit.Progress.Deviation * Math.Sqrt(ScoreNoise * fit.Patients * phase.ScoreShare)
             / fit.Count.ComputeNoise(parts);
         return new DerivativeSum(fit, phase, RowLimits.Widen(needed, affordable), parts);

@@ -122,7 +122,9 @@ internal sealed class NoisyPropensity : IAnalysis
         if (FindRefusal(state) is not null || !(margin < 1) || arms.Any(arm => Math.Min(arm[0], arm[1]) <= 0))
             return result.Warn(NoiseFaults.HiddenByNoise,
                 "The noise hides the balance of the arms. Include more patients, or raise privacy.epsilon.");
-        return AddBalance(result, arms, ListScales(Plan.Model.Read(state)), margin, noise);
+        var fit = Plan.Model.Read(state);
+        var ofModel = Inference.Interval.Z975 * Math.Sqrt(new NoisyCoefficients(fit).PointNoise / fit.Variance);
+        return AddBalance(result, arms, ListScales(fit), double.Hypot(margin, ofModel), noise);
     }
 
     private static double GetScale(double scale, int columns) => scale / Math.Sqrt(Math.Max(1, columns));
