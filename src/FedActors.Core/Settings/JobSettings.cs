@@ -80,6 +80,10 @@ public sealed record JobSettings
 /// <summary>The settings for converting real numbers into the integers used in secure aggregation.</summary>
 public sealed record SecureAggregationPlan
 {
+    public const int DefaultWeightCap = 4096;
+
+    private const int MaxWeightCap = 1 << 24;
+
     [Setting("Bits of the integers in a sum: auto, 32 or 64. Exact sums always have 64. For scripts, auto is 64 if 32 "
         + "bits would round an update by more than 1.2e-7, as with more than 16 hospitals. For dp-auto and for shared "
         + "noise, auto is 64 if 32 bits would add 3% of noise or more. Otherwise, auto is 32, unless that leaves too "
@@ -95,8 +99,13 @@ public sealed record SecureAggregationPlan
     [Caption("Update range")]
     public double Range { get; init; } = 8;
 
-    [Setting("Largest number of patients that one hospital counts for in a weighted mean.",
-        Minimum = 1, Maximum = 1 << 24)]
+    [Setting("Largest number of patients that one hospital counts for in a weighted mean. Without differential "
+        + "privacy, the default limits no hospital.",
+        Minimum = 1, Maximum = MaxWeightCap)]
     [Caption("Weight cap per hospital")]
-    public int WeightCap { get; init; } = 4096;
+    public int WeightCap { get; init; } = DefaultWeightCap;
+
+    /// <summary>The cap that applies without differential privacy. The job's first sum counts the patients then, so the
+    /// default need not limit them.</summary>
+    public int FindExactWeightCap() => WeightCap == DefaultWeightCap ? MaxWeightCap : WeightCap;
 }

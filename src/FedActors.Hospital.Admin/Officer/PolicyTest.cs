@@ -107,7 +107,7 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
     {
         if (run.Context.HasNoise)
             return run.Limits.NoiseWeightCap;
-        return run.Limits.CanHoldRows ? run.Context.Settings.SecureAggregation.WeightCap : null;
+        return run.Limits.CanHoldRows ? run.Context.Settings.SecureAggregation.FindExactWeightCap() : null;
     }
 
     private RuleVerdict CheckBudget(DateTimeOffset now)

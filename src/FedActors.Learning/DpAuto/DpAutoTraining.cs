@@ -20,7 +20,10 @@ internal sealed class DpAutoTraining(TrainingPlan plan, GradientDescent descent)
         if (FeatureSizeStage.AppliesTo(plan))
             yield return new FeatureSizeStage(plan);
         if (InputScalingStage.AppliesTo(plan))
+        {
+            yield return new RangeNarrowingStage(plan);
             yield return new InputScalingStage(plan);
+        }
         GradientDescent descent = plan.Model switch
         {
             { IsLinear: true } => new NesterovDescent(plan),
@@ -32,6 +35,9 @@ internal sealed class DpAutoTraining(TrainingPlan plan, GradientDescent descent)
         if (RecalibrationStage.AppliesTo(plan.Model))
             yield return new RecalibrationStage(plan);
     }
+
+    public AnalysisState Start(AnalysisState before) =>
+        before with { Weights = new UnusedIndicators(plan, before).CompleteWeights() };
 
     public Step? NextStep(AnalysisState state) => null;
 

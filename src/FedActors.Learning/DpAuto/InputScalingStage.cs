@@ -22,6 +22,9 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
     // A few table inputs would drown among many features. So they start larger, as if there were only so many.
     private const int MaxFeaturesPerTerm = 32;
 
+    // Features can lie far from 0, and each widening needs another pass.
+    private const int MaxPasses = 2 * LocationScale.UsualPasses;
+
     // For each kind of sum: the length of the noise that it aims at, and the largest share of the budget.
     private static readonly BudgetAllocation Mean = new(Precision: 0.3, TrainingBudget.MaxShare) { MinShare = 0.02 };
     private static readonly BudgetAllocation Radius = new(Precision: 0.04, LargestShare: 0.02);
@@ -38,14 +41,13 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
 
     public MaxVectorLengths MaxVectorLengths => new(plan.Model.Features.Length + (Probe?.Features ?? 0));
 
-    // Features can lie far from 0, and no declared range says where.
-    private int MaxPasses => (FeatureSizeStage.AppliesTo(plan) ? 2 : 1) * LocationScale.UsualPasses;
-
-    private int MaxSumsOfTarget => HasNumericTarget ? LocationScale.CountMaxSums(LocationScale.UsualPasses) : 0;
+    private int MaxSumsOfTarget => HasNumericTarget(plan.Model) ? 2 * LocationScale.UsualPasses : 0;
 
     private LinearProbe? Probe => plan.Model.IsProbe ? plan.Model.Network!.Probe : null;
 
-    private bool HasNumericTarget => plan.Model is { IsGeneralNetwork: false, Outcome: OutcomeKind.Real };
+    /// <summary>Whether the model learns a number that needs a centre and a scale.</summary>
+    public static bool HasNumericTarget(ModelPlan model) =>
+        model is { IsGeneralNetwork: false, Outcome: OutcomeKind.Real };
 
     /// <summary>Whether the job has a table to prepare. A general network that continues an earlier one keeps its
     /// scales.</summary>
@@ -56,20 +58,27 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
     {
         var design = plan.Model.AsTableModel().Design;
         var columns = design.Matrix.Design.Columns;
-        var canWiden = RoughScaleBudget.IsAffordable(plan, before, columns.Length)
-            && columns.Length > 1 + design.Marked.Length;
+        var unused = new UnusedIndicators(plan, before).ListTerms();
+        var isUsed = columns.Select(column => !unused.Contains(column.Term!.Name)).ToList();
+        var usedColumns = isUsed.Count(used => used);
+        var canWiden = RoughScaleBudget.IsAffordable(plan, before, usedColumns) && usedColumns > 1;
+        // Repeated widening harms real features of a similar size, because many of them are sparse.
+        var hasSimilarFeatures = FeatureSizeStage.AppliesTo(plan) && !FeatureSizeStage.AreUneven(before);
         ImmutableArray<bool> mayWiden = [.. columns.Select(column => canWiden && !column.IsIndicator)];
-        var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.GetMaxSquaredNorm(design)), mayWiden) with
+        var inputs = LocationScale.Begin(Math.Sqrt(DataIndependentDefaults.GetMaxSquaredNorm(design)), mayWiden);
+        inputs = inputs with
         {
+            Gains = [.. inputs.Gains.Zip(isUsed, (gain, used) => used ? gain : 0)],
+            Widenings = hasSimilarFeatures ? 1 : LocationScale.MaxWidenings,
             // If the spreads are affordable, each pass takes only a small share of the budget.
             MaxPasses = canWiden ? MaxPasses : LocationScale.UsualPasses,
             WidensIndicators = FeatureSizeStage.AppliesTo(plan),
             Known = [.. columns.Select(column =>
                 MissingValueCountStage.ReadObservedFraction(before, column.Factors[0].Variable))],
         };
-        var target = HasNumericTarget ? LocationScale.Begin(MaxScaledValue, [false]) : null;
+        var target = HasNumericTarget(plan.Model) ? BeginTarget(RangeNarrowingStage.ReadTargetRange(before)) : null;
         if (plan.Model.IsProbe)
-            return before.With(ScaleProbe(inputs, target, FeatureSizeStage.ReadSize(before)));
+            return before.With(ScaleProbe(inputs, target, before));
         return before.With(new InputLocationScales(inputs, target));
     }
 
@@ -85,7 +94,8 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
             _ => ScaleBudget,
         };
         var question = plan.CreateQuestion(state, location.Length, () => new LocationQuery(location, scales.HasInputs));
-        return plan.Ask(state, "prepare", allocation.ChooseParts(plan, state, location.Length), question);
+        var parts = allocation.ChooseParts(plan, state, Math.Min(location.Length, location.UsedColumns));
+        return plan.Ask(state, "prepare", parts, question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
@@ -101,16 +111,20 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
+    private static LocationScale BeginTarget(ScaledRange range) =>
+        LocationScale.Begin(MaxScaledValue * range.Width, [false]) with { Centre = [range.Centre] };
+
     // A probe's regression leaves its features and its target unscaled, so their first scales go into the gains.
-    private InputLocationScales ScaleProbe(LocationScale inputs, LocationScale? target, double featureSize)
+    private InputLocationScales ScaleProbe(LocationScale inputs, LocationScale? target, AnalysisState state)
     {
         var terms = plan.Model.Network!.Terms.Length;
         var termUnit = Math.Min(1, Math.Sqrt((double)MaxFeaturesPerTerm * terms / Math.Max(1, Probe!.Features)));
-        var units = Probe.Arrange(Enumerable.Repeat(featureSize, Probe.Features), Enumerable.Repeat(termUnit, terms));
+        var sizes = Enumerable.Range(0, Probe.Features).Select(feature => FeatureSizeStage.ReadSize(state, feature));
+        var units = Probe.Arrange(sizes, Enumerable.Repeat(termUnit, terms));
         inputs = inputs with { Gains = [.. inputs.Gains.Zip(units, (gain, unit) => gain / unit)] };
         if (target is null)
             return new InputLocationScales(inputs, Target: null);
-        var centre = plan.Model.Design.Target.Centre!.Value;
+        var centre = plan.Model.Design.Target.Centre!.Value + plan.Model.Unit * target.Centre[0];
         return new(inputs, target with { Centre = [centre], Gains = [target.Gains[0] / plan.Model.Unit] });
     }
 
@@ -118,10 +132,11 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
     // so its features store them once they are final.
     private AnalysisState WithEstimatedFeatures(AnalysisState state, LocationScale inputs)
     {
-        var design = plan.Model.Design;
+        var design = EstimatedFeatures.Complete(plan, state).Model.Design;
         if (plan.Model.Network is { Terms.IsEmpty: true })
             return state;
         var firstTerm = Probe?.TermsAt ?? 0;
+        var layerGains = inputs.FindLayerGains();
         var appliesScaling = plan.Model.IsGeneralNetwork && inputs.Stage == LocationStage.Done;
         var hasNewCentre = design.FillsMissing && inputs.Stage == LocationStage.Radius;
         return appliesScaling || hasNewCentre
@@ -140,7 +155,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
                 feature = feature with { Fill = mean };
             if (!appliesScaling || isIndicator)
                 return feature;
-            return feature with { Centre = mean, Scale = feature.Scale / inputs.FindLayerGain(k) };
+            return feature with { Centre = mean, Scale = feature.Scale / layerGains[k] };
         }
     }
 

@@ -1,6 +1,6 @@
 //  Differentially private estimation of a centre and a scale
 //      A mean is only as precise as the bound on its rows. So each pass measures the mean within the last radius, and
-//      then the radius around the new mean. Loose ranges in a dictionary cost a pass, but no accuracy.
+//      then the radius around the new mean. A column whose spread is small beside the others is widened.
 //  Source:   Biswas, Dong, Kamath, Ullman, "CoinPress", NeurIPS 2020.
 
 using System.Collections.Immutable;
@@ -14,7 +14,7 @@ namespace FedActors.Learning.DpAuto;
 internal enum LocationStage { Mean, Radius, Spreads, Done }
 
 /// <summary>A centre and a scale for rows of numbers. Distances are measured in (row - centre) * gains.</summary>
-/// <param name="Gains">One factor for each column.</param>
+/// <param name="Gains">One factor for each column. A column with the gain 0 takes no part.</param>
 /// <param name="MayWiden">For each column, whether a later sum may raise its gain.</param>
 internal sealed record LocationScale(
     ImmutableArray<double> Centre, ImmutableArray<double> Gains, ImmutableArray<bool> MayWiden)
@@ -22,11 +22,17 @@ internal sealed record LocationScale(
     /// <summary>Enough passes for columns whose ranges are declared.</summary>
     public const int UsualPasses = 3;
 
+    /// <summary>The most sums that measure the spreads.</summary>
+    public const int MaxWidenings = 3;
+
     // The centre is good enough if its error is below this share of the radius.
     private const double MaxRelativeError = 0.25;
 
     // A mean clips rows at this many radii.
     private const double ClipRadii = 1.2;
+
+    // A column that has gained so much may need more, because the noise or a wrong centre can hide its true spread.
+    private const double LargeGain = 4;
 
     // A column is widened to this share of the widest one, by at most MaxGain. Smaller gains are not worth a pass.
     private const double MinRelativeSpread = 1;
@@ -48,6 +54,9 @@ internal sealed record LocationScale(
 
     public int MaxPasses { get; init; } = UsualPasses;
 
+    /// <summary>How many more sums may measure the spreads.</summary>
+    public int Widenings { get; init; } = 1;
+
     /// <summary>Whether the columns that may not widen, which are the indicators, keep up with the others. That is
     /// needed if no declared range limits the widest column.</summary>
     public bool WidensIndicators { get; init; }
@@ -58,12 +67,15 @@ internal sealed record LocationScale(
     /// <summary>The numbers in the next sum.</summary>
     public int Length => Stage == LocationStage.Radius ? 1 : Centre.Length;
 
+    /// <summary>The columns that take part.</summary>
+    public int UsedColumns => Gains.Count(gain => gain > 0);
+
     // The distance that has the length 1 in the next sum. Few rows lie further than ClipRadii from any centre.
     private double Bound =>
         Stage == LocationStage.Radius ? Math.Min(2 * Radius, Math.Max(ClipRadii, Radius)) : ClipRadii * Radius;
 
-    /// <summary>The most sums of one location: two in each pass, and one for the spreads.</summary>
-    public static int CountMaxSums(int passes) => 2 * passes + 1;
+    /// <summary>The most sums of one location: two in each pass, and those for the spreads.</summary>
+    public static int CountMaxSums(int passes) => 2 * passes + MaxWidenings;
 
     /// <summary>Nothing is known but the longest length of a row.</summary>
     public static LocationScale Begin(double longestRow, ImmutableArray<bool> mayWiden) =>
@@ -72,9 +84,13 @@ internal sealed record LocationScale(
             Known = [.. mayWiden.Select(_ => 1.0)],
         };
 
-    /// <summary>Multiplies a centred column for a layer of neurons. A typical column then has the deviation 0.6.
+    /// <summary>Multiplies each centred column for a layer of neurons. A typical column then has the deviation 0.6.
     /// </summary>
-    public double FindLayerGain(int column) => 0.6 * Gains[column] * Math.Sqrt(Centre.Length) / Radius;
+    public double[] FindLayerGains()
+    {
+        var factor = 0.6 * Math.Sqrt(UsedColumns) / Radius;
+        return [.. Gains.Select(gain => factor * gain)];
+    }
 
     /// <summary>Writes what a patient with this row adds to the next sum, before the clip.</summary>
     /// <param name="row">Overwritten.</param>
@@ -104,13 +120,14 @@ internal sealed record LocationScale(
     private LocationScale MoveCentre(NoisyMeans means, double countError)
     {
         var noise = Bound * means.Noise;
-        var variance = Centre.Length * noise * noise;
+        var variance = UsedColumns * noise * noise;
         var weight = Error * Error / (Error * Error + variance);
-        double[] shift = [.. means.Values.Zip(Known, (mean, known) => weight * Bound * mean / known)];
+        var shift = KeepUsed(means.Values.Zip(Known, (mean, known) => weight * Bound * mean / known));
         var countVariance = DeterministicSum.Dot(shift, shift) * countError * countError;
         return this with
         {
-            Centre = [.. Centre.Select((centre, column) => centre + shift[column] / Gains[column])],
+            Centre = [.. Centre.Select((centre, column) =>
+                Gains[column] > 0 ? centre + shift[column] / Gains[column] : centre)],
             Error = Math.Sqrt(weight * variance + countVariance),
             Passes = Passes + 1,
             Stage = LocationStage.Radius,
@@ -128,20 +145,23 @@ internal sealed record LocationScale(
     // The noise is added to each spread, so that no column is widened by chance.
     private LocationScale Widen(NoisyMeans means)
     {
-        var spreads = Array.ConvertAll(means.Values, mean => Math.Max(0, mean) + 2 * means.Noise);
+        var spreads = KeepUsed(means.Values.Select(mean => Math.Max(0, mean) + 2 * means.Noise));
         var targetSpread = MinRelativeSpread * spreads.Max();
-        double[] factors = [.. spreads.Select((spread, column) => ChooseGain(column, spread, targetSpread))];
-        var withoutWidening = this with { MayWiden = [.. new bool[Centre.Length]] };
+        var factors = KeepUsed(spreads.Select((spread, column) => ChooseGain(column, spread, targetSpread)));
         if (factors.Max() < MinGain)
-            return withoutWidening with { Stage = ChooseNextStage() };
+            return this with { MayWiden = [.. new bool[Centre.Length]], Stage = ChooseNextStage() };
 
+        var mayRepeat = Widenings > 1 && Passes + 1 < MaxPasses;
         double[] widened = [.. spreads.Zip(factors, (spread, factor) => spread * factor)];
-        return withoutWidening with
+        return this with
         {
+            MayWiden = [.. MayWiden.Zip(factors, (mayWiden, factor) => mayRepeat && mayWiden && factor >= LargeGain)],
+            Widenings = Widenings - 1,
+            WidensIndicators = false,
             Gains = [.. Gains.Zip(factors, (gain, factor) => gain * factor)],
             Radius =
                 Radius * Math.Sqrt(DeterministicSum.Dot(widened, widened) / DeterministicSum.Dot(spreads, spreads)),
-            Error = Error * Math.Sqrt(DeterministicSum.Dot(factors, factors) / factors.Length),
+            Error = Error * Math.Sqrt(DeterministicSum.Dot(factors, factors) / UsedColumns),
             Stage = LocationStage.Mean,
         };
     }
@@ -154,6 +174,9 @@ internal sealed record LocationScale(
         var balancedSpread = 0.5 * Gains[column] / Bound;
         return WidensIndicators ? Math.Clamp(targetSpread / balancedSpread, 1, MaxGain) : 1;
     }
+
+    private double[] KeepUsed(IEnumerable<double> values) =>
+        [.. values.Zip(Gains, (value, gain) => gain > 0 ? value : 0)];
 
     private LocationStage ChooseNextStage() =>
         Error < MaxRelativeError * Radius || Passes == MaxPasses ? LocationStage.Done : LocationStage.Mean;

@@ -1,3 +1,5 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
@@ -10,10 +12,9 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.DpAuto;
 
-/// <summary>Measures how often each number is missing. A missing value stands for the centre so far, so the mean of the
-/// known values needs their share. There is no such sum unless the first count has clearly found patients with missing
-/// values.
-/// </summary>
+/// <summary>Measures how often each input is missing. That decides which indicators train. Also, a missing number
+/// stands for the centre so far, so the mean of the known values needs their share. There is no such sum unless the
+/// first count suggests that some patients lack a value.</summary>
 internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
 {
     // A column that is nearly empty must not get a long step.
@@ -27,62 +28,88 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
         Noise = [plan.Budget!.PlanNoise(plan.Budget.ToParts(Allocation.LargestShare))],
     };
 
-    public MaxVectorLengths MaxVectorLengths => new(Inputs.Length);
+    public MaxVectorLengths MaxVectorLengths => new(2 * Inputs.Length);
 
     private Variable[] Inputs =>
-        field ??= plan.Model.Design.Columns.IsEmpty ? [] : [.. plan.Model.Design.Matrix.ImputedVariables];
+        field ??= plan.Model.Design.Columns.IsEmpty ? [] : [.. plan.Model.Design.Matrix.InputsThatMayBeMissing];
 
-    private double Weight => 1 / Math.Sqrt(Inputs.Length);
+    private double Weight => 1 / Math.Sqrt(2 * Inputs.Length);
 
-    /// <summary>The share of the patients with a value in this column.</summary>
-    public static double ReadObservedFraction(AnalysisState state, Variable input)
-    {
-        var column =
-            state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name);
-        return Math.Max(MinObservedFraction, 1 - (column?.Share ?? 0));
-    }
+    /// <summary>Whether the sum has found patients who lack this input.</summary>
+    public static bool HasMissingValues(AnalysisState state, Variable input) => FindShare(state, input) is not null;
+
+    /// <summary>The share of the patients whose value in this column is not filled with the centre.</summary>
+    public static double ReadObservedFraction(AnalysisState state, Variable input) =>
+        input.HasLevels ? 1 : Math.Max(MinObservedFraction, 1 - (FindShare(state, input) ?? 0));
 
     public Step? NextStep(AnalysisState state)
     {
-        if (state.Sums > 0 || state.Find<NoisyCounts>()!.WithMissing == 0 || Inputs.Length == 0)
+        if (state.Sums > 0 || !state.Find<NoisyCounts>()!.SuggestsMissing || Inputs.Length == 0)
             return null;
-        var question = plan.CreateQuestionAboutInputs(Inputs.Length, () => new MissingQuery(Weight));
+        var question = plan.CreateQuestionAboutInputs(2 * Inputs.Length, () => new MissingQuery(Weight));
         return plan.Ask(state, "prepare", Allocation.ChooseParts(plan, state, Inputs.Length), question);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var means = state.Find<NoisyCounts>()!.ToMeans(sum);
-        var clear = Inputs.Zip(means.Values).Where(item => item.Second > 2 * means.Noise);
-        var shares = clear.Select(item => new MissingShare(item.First.Value.Column!.Name, item.Second / Weight));
+        var shares = new List<MissingShare>();
+        foreach (var (k, input) in Inputs.Index())
+        {
+            var plain = means.Values[k];
+            var stressed = means.Values[Inputs.Length + k];
+            if (Math.Max(plain, stressed) <= 2 * means.Noise)
+                continue;
+            // If the noise hides the plain share, the stressed one gives a lower bound.
+            var share = plain > 2 * means.Noise ? plain / Weight : stressed * Math.Sqrt(2);
+            shares.Add(new MissingShare(input.Value.Column!.Name, share));
+        }
         return state.With(new MissingShares([.. shares]));
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
-        if (state.Find<MissingShares>() is not { } shares)
-            return result;
         var counts = state.Find<NoisyCounts>()!;
+        if (state.Find<MissingShares>() is not { } shares || counts.WithMissing == 0)
+            return result;
         var named = shares.Columns.Select(column => $"'{column.Column}'").ToList();
         var columns = named.Count == 0 ? "" : $", mainly in {TruncatedList.Of(named)}";
-        var filling = InputScalingStage.AppliesTo(plan)
-            ? "Missing values were replaced by the column's noisy mean."
-            : "Missing values were filled in as in the model that the job started from.";
         return result.Warn(EvaluationFaults.ValuesFilledIn,
             Invariant($"About {100 * counts.WithMissing / counts.Patients:0}% of the patients lack a value{columns}. ")
-            + filling,
+            + DescribeFilling(state),
             shares.Columns.Select(column => column.Column));
     }
 
+    private static double? FindShare(AnalysisState state, Variable input) =>
+        state.Find<MissingShares>()?.Columns.FirstOrDefault(share => share.Column == input.Value.Column?.Name)?.Share;
+
+    private string DescribeFilling(AnalysisState state)
+    {
+        if (!InputScalingStage.AppliesTo(plan))
+            return "Missing values were filled in as in the model that the job started from.";
+        var matrix = plan.Model.Design.Matrix;
+        var unmarked = Inputs.Where(input => HasMissingValues(state, input) && !matrix.HasMissingIndicator(input));
+        if (unmarked.Select(input => $"'{input.Value.Column!.Name}'").ToList() is not [_, ..] names)
+            return "Additional inputs indicate the missing values, so the model learns what they mean.";
+        return $"The model has no missing-value indicator for {TruncatedList.Of(names)}, so a missing number counts as "
+            + "the noisy mean, and a missing category as the reference. Add a variable with is.na() to the inputs.";
+    }
+
+    // The first half gives the shares. In a wide table the noise would hide them, so the second half stresses the few
+    // inputs that a patient lacks. Each half has a squared length of at most 1/2.
     private sealed record MissingQuery(double Weight) : IPatientQuery
     {
         public void Write(PatientRows patient, Span<double> vector)
         {
+            var plain = vector[..(vector.Length / 2)];
             foreach (var row in patient)
             {
-                for (var k = 0; k < vector.Length; k++)
-                    vector[k] += double.IsNaN(row.Values[k]) ? row.Weight * Weight : 0;
+                for (var k = 0; k < plain.Length; k++)
+                    plain[k] += double.IsNaN(row.Values[k]) ? row.Weight : 0;
             }
+            var squaredLength = Math.Max(1, DeterministicSum.Dot(plain, plain));
+            TensorPrimitives.Divide(plain, Math.Sqrt(2 * squaredLength), vector[plain.Length..]);
+            TensorPrimitives.Multiply(plain, Weight, plain);
         }
     }
 

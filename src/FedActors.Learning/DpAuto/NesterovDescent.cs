@@ -102,7 +102,8 @@ internal sealed class NesterovDescent(TrainingPlan plan) : GradientDescent(plan)
     {
         if (Plan.Model.Outcome != OutcomeKind.Class)
             return Settings.Clip;
-        return Settings.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(WeightCount) / AmpleSignal, 1, 2);
+        var weights = (state.Find<InputLocationScales>()!.Inputs.UsedColumns + 1.0) * Plan.Model.Layout.Outputs;
+        return Settings.Clip * Math.Clamp(MeasureSignalToNoise(state) / Math.Sqrt(weights) / AmpleSignal, 1, 2);
     }
 
     // Nesterov's method takes the gradient where the momentum leads.

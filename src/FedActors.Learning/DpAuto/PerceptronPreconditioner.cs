@@ -22,6 +22,8 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
     private readonly int _neurons = layout.Tensors[1].Length;
     private readonly Range _lastLayer = layout.Tensors[^2].Offset..;
 
+    private double[] Gains { get; } = state.Find<InputLocationScales>()!.Inputs.FindLayerGains();
+
     private int Features => _inputs.Centre.Length;
 
     /// <summary>Asks for each patient's preconditioned gradient, divided by the clip.</summary>
@@ -32,10 +34,12 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
     public void MapBack(Span<double> vector)
     {
         var biases = GetRow(vector, Features);
+        // The first weights and the learning rate suit a neuron with all inputs, but unused ones add nothing to it.
+        var correction = Math.Sqrt((double)Features / _inputs.UsedColumns);
         for (var input = 0; input < Features; input++)
         {
             var row = GetRow(vector, input);
-            TensorPrimitives.Multiply(row, _inputs.FindLayerGain(input), row);
+            TensorPrimitives.Multiply(row, correction * Gains[input], row);
             TensorPrimitives.MultiplyAdd(row, -_inputs.Centre[input], biases, biases);
         }
         TensorPrimitives.Multiply(vector[_lastLayer], _targetSpread, vector[_lastLayer]);
@@ -48,7 +52,7 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
         {
             var row = GetRow(gradient, input);
             TensorPrimitives.MultiplyAdd(biases, -_inputs.Centre[input], row, row);
-            TensorPrimitives.Multiply(row, _inputs.FindLayerGain(input), row);
+            TensorPrimitives.Multiply(row, Gains[input], row);
         }
         TensorPrimitives.Multiply(gradient[_lastLayer], _targetSpread, gradient[_lastLayer]);
     }

@@ -11,7 +11,7 @@ namespace FedActors.Learning.Evaluation;
 [StatePart("noisy-counts")]
 internal sealed record NoisyCounts(double Training, double Noise, double NoiseOfPart, long Weight)
 {
-    /// <summary>The training patients that lack a number; 0 unless they stand out from the noise.</summary>
+    /// <summary>The training patients that lack an input; 0 unless they stand out from the noise.</summary>
     public double WithMissing { get; init; }
 
     /// <summary>The share of each training patient's rows that lack a usable file, added over the patients; 0 unless it
@@ -21,6 +21,9 @@ internal sealed record NoisyCounts(double Training, double Noise, double NoiseOf
     /// <summary>The number for readers. It has all patients with missing values, and the noise of their count.
     /// </summary>
     public double Unbiased { get; init; }
+
+    /// <summary>Whether the count gives any sign of patients who lack an input.</summary>
+    public bool SuggestsMissing => WithMissing > 0 || Unbiased - Training > 1.5 * Noise;
 
     /// <summary>The divisor of a mean. A count near 0 says nothing, so it is at least twice its noise.</summary>
     public double Patients => Math.Max(Training, 2 * Noise);

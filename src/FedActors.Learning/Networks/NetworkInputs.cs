@@ -28,8 +28,8 @@ public static class NetworkInputs
         var others = design.Inputs.Except(files, StringComparer.OrdinalIgnoreCase).ToList();
         var inputs = others.Count == 0 ? [] : (listed with { Inputs = [.. others] }).Declare(dictionary);
         design = design with { Inputs = [.. inputs.Select(column => column.Name)], Files = [.. files] };
-        design = DataIndependentDefaults.WithMissingIndicators(design.WithDeclarations(dictionary), dictionary);
-        return design with { HasFixedTerms = true };
+        design = design.WithDeclarations(dictionary) with { HasFixedTerms = true };
+        return DataIndependentDefaults.WithMissingIndicators(design, dictionary);
     }
 
     /// <summary>Checks that a network was exported for the columns, the terms and the target of its design.</summary>

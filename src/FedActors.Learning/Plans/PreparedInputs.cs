@@ -13,6 +13,9 @@ namespace FedActors.Learning.Plans;
 [StatePart("prepared-inputs")]
 internal sealed record PreparedInputs(long Patients, long Rows, bool HasSmallTest, bool HasSmallValidation)
 {
+    /// <summary>The hospitals that have counted.</summary>
+    public int Hospitals { get; init; }
+
     /// <summary>Null for a script.</summary>
     public ModelDesign? Design { get; init; }
 

@@ -16,27 +16,25 @@ public static class TrainingFaults
     /// not increase <c>job.secure-aggregation.range</c>, as a larger range makes the problem worse.</remedy>
     public static readonly FaultNumber TrainingRanAway = new(4030, ExitCode.Done);
 
-    /// <summary>This job's rounds counted fewer patients than expected even though no hospital dropped out. Each
-    /// hospital's weight is capped at <c>job.secure-aggregation.weight-cap</c> patients (4,096 by default), so a large
-    /// hospital is probably underweighted and the model differs from one trained on pooled data. The warning also
-    /// appears if a hospital has left the federation or <c>job.patients</c> is too large. A simulation raises the cap
-    /// automatically, but real nodes cannot, because they do not know the size of other hospitals. <c>newton</c> has no
-    /// cap.</summary>
-    /// <remedy>Resubmit the job under a new name with <c>secure-aggregation { ring-bits = 64, weight-cap = N }</c>,
-    /// where N is at least the number of training records at the largest hospital.</remedy>
-    public static readonly FaultNumber WeightCapped = new(4032, ExitCode.Done);
+    /// <summary>The job stopped after a round in which a large hospital counted for fewer patients than it has, so the
+    /// model would have differed from one trained on pooled data. By default, a hospital's weight is limited only if it
+    /// is about 64 times the average or more. A <c>job.secure-aggregation.weight-cap</c> below 4,096 limits large
+    /// hospitals on purpose, and does not cause this error.</summary>
+    /// <remedy>Remove <c>weight-cap</c>, set <c>job.secure-aggregation.ring-bits = 64</c>, and submit the job under a
+    /// new name.</remedy>
+    public static readonly FaultNumber WeightCapped = new(4032, ExitCode.Failed);
 
-    /// <summary>A running statistic, such as a BatchNorm variance, exceeded 1e9 at a hospital. The hospital sent 1e9
-    /// instead, so the resulting model's predictions may be wrong.</summary>
+    /// <summary>The job stopped because a running statistic, such as a BatchNorm variance, exceeded 1e9 at a hospital.
+    /// Secure aggregation cannot carry such a number, so the model's predictions would have been wrong.</summary>
     /// <remedy>Scale the network's inputs in the script, for example to a standard deviation of 1.</remedy>
-    public static readonly FaultNumber StatisticsBeyondRange = new(4035, ExitCode.Done);
+    public static readonly FaultNumber StatisticsBeyondRange = new(4035, ExitCode.Failed);
 
-    /// <summary>Secure aggregation rounded a script's updates in increments larger than 1e-6, so smaller changes are
-    /// missing from the result. Either the job uses <c>ring-bits = 32</c> with many hospitals, or the scripts report
-    /// far fewer <c>patients</c> than they have rows.</summary>
-    /// <remedy>No action is needed if the training updates are larger than that. Otherwise, set
-    /// <c>job.secure-aggregation.ring-bits = 64</c>, which doubles the network traffic.</remedy>
-    public static readonly FaultNumber UpdatesRounded = new(4036, ExitCode.Done);
+    /// <summary>Secure aggregation would round the updates of a script or a network in steps larger than 1e-6. A job
+    /// that sets <c>ring-bits = 32</c> for too many hospitals or too large a <c>range</c> is refused before it starts.
+    /// If a script reports far fewer <c>patients</c> than it has rows, the following rounds use a finer scale, so the
+    /// job fails only if that happens in its last round.</summary>
+    /// <remedy>Set <c>job.secure-aggregation.ring-bits = 64</c>, which doubles the network traffic.</remedy>
+    public static readonly FaultNumber UpdatesRounded = new(4036, ExitCode.BadInput);
 
     /// <summary>A script loses its variables when the node restarts it, which happens after a crash, to make room for
     /// another job, or when another program needs its GPU. In a result from real nodes, this warning means that such a

@@ -56,6 +56,9 @@ public sealed record TrainingPlan(
 
     public SecureAggregationPlan SecureAggregation => Context.Settings.SecureAggregation;
 
+    /// <summary>The most patients that a hospital's update counts for.</summary>
+    public int WeightCap => HasNoise ? SecureAggregation.WeightCap : SecureAggregation.FindExactWeightCap();
+
     public bool HasNoise => Context.HasNoise;
 
     /// <summary>Whether the algorithm is <c>dp-auto</c>.</summary>
@@ -347,16 +350,18 @@ public sealed record TrainingPlan(
     public string? Inherit(JobResult earlier) => WarmStartMetadata.Serialize(InheritModel(earlier), earlier);
 
     /// <summary>Whether the job can reuse the levels and scaling of an earlier model, which that model's weights
-    /// require. With differential privacy the features must stay the same, because the signed job's noise is calibrated
-    /// to them.</summary>
+    /// require. With differential privacy it may lack missing-value indicators, but no other feature, because the signed
+    /// job's clip and sizes follow from them.</summary>
     public bool CanAdopt(ModelDesign earlier)
     {
         if (!earlier.IsDecided || Model.IsScript)
             return false;
         if (!IsDecided)
             return earlier.IsCompletionOf(Model.Design);
-        return earlier.IsCompletionOf(Model.Design.WithoutEstimatedValues())
-            && Model.With(earlier).Features.SequenceEqual(Model.Features);
+        if (!earlier.IsCompletionOf(Model.Design.WithoutEstimatedValues()))
+            return false;
+        var own = Model.IsBuiltIn ? (Model.Design with { Marked = earlier.Marked }).WithoutScaling() : Model.Design;
+        return Model.With(earlier).Features.SequenceEqual(Model.With(own).Features);
     }
 
     // Does not print all properties, because the layout of an untrusted job can be too large.

@@ -5,9 +5,6 @@
 //            more than half of the gain is lost. The noisy losses of FedSGD are averaged over stretches of rounds. A
 //            script measures its loss during its local steps, so good evaluations excuse a moderate rise.
 //  FA-4031:  a hospital's update was longer than the range: in any round of a script, else in more than half of them.
-//  FA-4032:  a round without dropouts counted fewer patients than the job has, probably because of the weight cap.
-//  FA-4035:  a running statistic was beyond its range.
-//  FA-4036:  the updates of a network or a script were rounded to steps above 1e-6.
 
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
@@ -15,7 +12,6 @@ using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Tables.Faults;
@@ -32,11 +28,6 @@ internal static class ConvergenceCheck
     private const double CriticalValue = 6;
     private const double Tolerance = 0.05;
     private const double ExplosionFactor = 10;
-    private const int MaxNamed = 3;
-    private const double MaxRoundingStep = 1e-6;
-
-    // The default weight cap. A job with a smaller cap limits large hospitals on purpose.
-    private const int DefaultCap = 4096;
 
     /// <summary>The warnings, most serious first. Empty if training goes well, or if it uses differential privacy.
     /// </summary>
@@ -51,9 +42,7 @@ internal static class ConvergenceCheck
         var divergence = CheckFailures(plan, rounds) ?? CheckLosses(plan, rounds, isExcused);
         // If a model of FedActors diverges, a larger range would make it worse.
         var clipping = divergence is null || plan.Model.IsScript ? CheckClippedUpdates(plan, rounds) : null;
-        var missingWeight = CheckCap(plan, rounds) ?? CheckSkippedRows(plan, rounds);
-        Fault?[] warnings =
-            [divergence, clipping, CheckStatistics(plan, rounds), missingWeight, CheckRounding(plan, rounds)];
+        Fault?[] warnings = [divergence, clipping, CheckSkippedRows(plan, rounds)];
         return warnings.OfType<Fault>();
     }
 
@@ -132,7 +121,7 @@ internal static class ConvergenceCheck
             return null;
         var what = Invariant($"In {clippedRounds:#,0} of {rounds.Count:#,0} rounds an update was longer than ")
             + "job.secure-aggregation.range and was shortened. "
-            + $"Beyond the range: {FormatOutOfRangeTensors(plan, rounds, areStatistics: false)}.";
+            + $"Beyond the range: {TrainingSumCheck.NameTensors(ListOutOfRangeTensors(plan, rounds))}.";
         if (plan.Model.IsScript)
             return new Fault(JobFaults.UpdatesShortened, what, "job.secure-aggregation.range",
                 "If such a tensor holds running statistics, add it to job.model.statistics. Otherwise, check the scale "
@@ -143,35 +132,6 @@ internal static class ConvergenceCheck
             $"{DivergenceAdvice.Checks} 3. Only if both are correct, raise job.secure-aggregation.range.");
     }
 
-    private static Fault? CheckStatistics(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
-    {
-        var names = FormatOutOfRangeTensors(plan, rounds, areStatistics: true);
-        if (names.Length == 0)
-            return null;
-        return new Fault(TrainingFaults.StatisticsBeyondRange,
-            Invariant(
-                $"A hospital clipped running statistics to {ModelBound.Weight:0e0}: {names}."), "job.model.statistics",
-            "The model's predictions can be wrong. Scale the inputs of the network, for example to a standard "
-                + "deviation of 1.");
-    }
-
-    private static Fault? CheckCap(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
-    {
-        if (plan.Context.Participation.Fraction < 1)
-            return null;
-        var cap = plan.SecureAggregation.WeightCap;
-        var countedWeight = rounds.Where(round => round.Dropped.IsEmpty).Max(round => (long?)round.TotalWeight);
-        return cap >= DefaultCap && countedWeight > cap && countedWeight < 0.99 * plan.Patients
-            ? new Fault(TrainingFaults.WeightCapped,
-                Invariant($"No round counted all of the job's {plan.Patients:#,0} patients. A hospital ")
-                    + Invariant($"probably has more than {cap:#,0} patients and is weighted as if it had only that ")
-                    + "many. The model then "
-                    + "differs from one trained on pooled data.", "job.secure-aggregation.weight-cap",
-                "Submit the job under a different name, with ring-bits = 64 and a weight-cap above the largest "
-                    + "hospital.")
-            : null;
-    }
-
     private static Fault? CheckSkippedRows(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
         if (!plan.Model.IsNetwork || plan.Context.Patients > 0 || plan.Context.Participation.Fraction < 1)
@@ -179,7 +139,7 @@ internal static class ConvergenceCheck
         var complete = rounds.Where(round => round is { Dropped.IsEmpty: true, Failed: 0 });
         if (complete.Min(round => (long?)round.TotalWeight) is not { } countedWeight || countedWeight >= plan.Patients)
             return null;
-        var orCap = countedWeight >= plan.SecureAggregation.WeightCap ? ", or the weight cap cut them off" : "";
+        var orCap = countedWeight >= plan.WeightCap ? ", or the weight cap cut them off" : "";
         return new Fault(AnalysisFaults.RowsLeftOut,
             Invariant(
                 $"A round left out up to {Math.Ceiling(100 - 100.0 * countedWeight / plan.Patients):0}% of the rows, ")
@@ -187,37 +147,10 @@ internal static class ConvergenceCheck
             "Check that neither the network nor the loss divides by 0, as for an empty image or mask.");
     }
 
-    // The scale suits the job's rows. A script may name far fewer patients as its weight.
-    private static Fault? CheckRounding(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
+    private static IEnumerable<ModelTensor> ListOutOfRangeTensors(TrainingPlan plan, IReadOnlyList<RoundRecord> rounds)
     {
-        if (plan.Model.IsBuiltIn)
-            return null;
-        var step = rounds.Select(round => ComputeRoundingStep(plan, round)).DefaultIfEmpty().Max();
-        if (step <= MaxRoundingStep)
-            return null;
-        return new Fault(TrainingFaults.UpdatesRounded,
-            Invariant($"The hospitals' updates were rounded to steps of about {step:0.0e0}."),
-            "job.secure-aggregation.ring-bits",
-            "If the training needs smaller steps, as fine-tuning does, set job.secure-aggregation.ring-bits = 64.");
-    }
-
-    // The step of a hospital with the round's average weight.
-    private static double ComputeRoundingStep(TrainingPlan plan, RoundRecord round)
-    {
-        var cohort = round.Included.Length + round.Dropped.Length;
-        var encoding = TrainingEncoding.Choose(plan, cohort);
-        return round.Included.Length / (encoding.Scale * round.TotalWeight);
-    }
-
-    // Empty if no tensor of this kind exceeded its range.
-    private static string FormatOutOfRangeTensors(
-        TrainingPlan plan, IReadOnlyList<RoundRecord> rounds, bool areStatistics)
-    {
-        var outOfRangeTensors = rounds.SelectMany(round => round.OutOfRangeTensors).ToHashSet();
-        var names = plan.Model.Layout.Tensors
-            .Where(tensor => tensor.IsStatistic == areStatistics && outOfRangeTensors.Contains(tensor.Name))
-            .Select(tensor => $"'{UntrustedText.Sanitize(tensor.Name)}'").ToList();
-        return string.Join(", ", names.Take(MaxNamed)) + (names.Count > MaxNamed ? " and others" : "");
+        var names = rounds.SelectMany(round => round.OutOfRangeTensors).ToHashSet();
+        return plan.Model.Layout.Tensors.Where(tensor => names.Contains(tensor.Name));
     }
 
     private static Fault DescribeDivergence(TrainingPlan plan, string what)

@@ -40,7 +40,10 @@ public sealed record SampleSizeCheck(long Patients, int Weights, double NoiseNor
     {
         if (!plan.HasNoise || !plan.IsDecided)
             return null;
-        var weights = plan.Model.Layout.Length;
+        var layout = plan.Model.Layout;
+        // The noise in a missing-value indicator's weights does not reach the patients who have that input.
+        var ofIndicators = plan.Model.IsBuiltIn ? plan.Model.Design.Marked.Length * layout.Tensors[1].Length : 0;
+        var weights = layout.Length - ofIndicators;
         return new SampleSizeCheck(
             plan.Patients, weights, Math.Sqrt(weights) * plan.Budget!.ComputeMinNoise(hospitals));
     }

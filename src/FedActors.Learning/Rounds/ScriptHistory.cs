@@ -14,12 +14,20 @@ internal sealed record ScriptHistory(int FirstRestart, int[] Unchanged)
 {
     public static ScriptHistory None { get; } = new(FirstRestart: 0, Unchanged: []);
 
+    /// <summary>The average weight of a hospital, once the scripts have reported far fewer patients than they have
+    /// rows. Later rounds choose their scale for it.</summary>
+    public int? TypicalWeight { get; init; }
+
     /// <summary>Returns this record updated with one more round.</summary>
     /// <param name="sum">Its only count is the number of hospitals whose script was restarted.</param>
     public ScriptHistory Add(int round, DecodedSum sum)
     {
         var isFirstRestart = FirstRestart == 0 && sum.Counts[0] > 0;
-        return new(isFirstRestart ? round : FirstRestart, sum.Mean.IsZero ? [.. Unchanged, round] : Unchanged);
+        return this with
+        {
+            FirstRestart = isFirstRestart ? round : FirstRestart,
+            Unchanged = sum.Mean.IsZero ? [.. Unchanged, round] : Unchanged,
+        };
     }
 
     public JobResult AddWarnings(JobResult result)

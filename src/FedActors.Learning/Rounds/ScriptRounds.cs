@@ -1,3 +1,5 @@
+using System.Numerics.Tensors;
+using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Models;
@@ -11,6 +13,12 @@ namespace FedActors.Learning.Rounds;
 internal sealed class ScriptRounds(TrainingPlan plan, Func<AnalysisState, TrainingPlan> resolvePlan)
     : TrainingRounds(plan, resolvePlan)
 {
+    // Rounding does not matter in an update that is so many times larger.
+    private const double MinStepsInUpdate = 1000;
+
+    protected override TrainingStep CreateStep(TrainingPlan resolved, AnalysisState state, int round) =>
+        base.CreateStep(resolved, state, round) with { TypicalWeight = state.Find<ScriptHistory>()?.TypicalWeight };
+
     protected override JobResult AddWarnings(AnalysisState state, JobResult result) =>
         state.Find<ScriptHistory>()?.AddWarnings(result) ?? result;
 
@@ -18,6 +26,7 @@ internal sealed class ScriptRounds(TrainingPlan plan, Func<AnalysisState, Traini
         TrainingPlan resolved, AnalysisState state, int round, DecryptedSum sum)
     {
         var history = state.Find<ScriptHistory>() ?? ScriptHistory.None;
+        history = RefineScale(resolved, history, round, sum.Decoded);
         try
         {
             return base.ApplyUpdate(resolved, state.With(history.Add(round, sum.Decoded)), round, sum);
@@ -27,5 +36,20 @@ internal sealed class ScriptRounds(TrainingPlan plan, Func<AnalysisState, Traini
             throw new FaultException(
                 e.Faults[0] with { Where = "job.model.run", Fix = DivergenceAdvice.ScriptChecks });
         }
+    }
+
+    // The first scale suits the job's rows, but a script may report far fewer patients as its weight. Later rounds then
+    // get a finer scale, and make up for the rounding of this one.
+    private static ScriptHistory RefineScale(TrainingPlan plan, ScriptHistory history, int round, DecodedSum sum)
+    {
+        var averageWeight = (double)sum.TotalWeight / sum.Parties;
+        var step = 1 / (TrainingEncoding.Choose(plan, sum.Parties, history.TypicalWeight).Scale * averageWeight);
+        if (step <= TrainingEncoding.MaxRoundingStep)
+            return history;
+        if (round == plan.Rounds && FindLargestChange() < MinStepsInUpdate * step)
+            throw new FaultException(TrainingEncoding.DescribeRounding(step));
+        return history with { TypicalWeight = (int)Math.Ceiling(averageWeight) };
+
+        double FindLargestChange() => Math.Abs(TensorPrimitives.MaxMagnitude(sum.Mean.ToArray()));
     }
 }

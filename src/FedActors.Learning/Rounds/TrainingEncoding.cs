@@ -9,12 +9,16 @@ namespace FedActors.Learning.Rounds;
 /// <summary>Chooses the code of a training's updates. All hospitals get the same result.</summary>
 internal static class TrainingEncoding
 {
+    /// <summary>A script or a network may need updates of this size, as in fine-tuning.</summary>
+    public const double MaxRoundingStep = 1e-6;
+
     // Rounding then changes a hospital's update by at most 2^-23: one step of a weight near 1 in binary32.
     private const double MinStepsPerUnit = 1 << 22;
 
     /// <param name="hospitals">Those invited to the round.</param>
+    /// <param name="reportedWeight">The average weight that a script's hospitals report, if it is known.</param>
     /// <exception cref="ArgumentException">The ring has no room for so many hospitals.</exception>
-    public static FixedPointEncoding Choose(TrainingPlan plan, int hospitals)
+    public static FixedPointEncoding Choose(TrainingPlan plan, int hospitals, int? reportedWeight = null)
     {
         // Shared noise uses the grid of the code, and sums are in units of the clip.
         if (plan.Privacy.IsDistributed)
@@ -23,13 +27,10 @@ internal static class TrainingEncoding
         var rules = plan.SecureAggregation;
         var layout = plan.Model.Layout;
         var ringBits = ChooseRingBits(plan, hospitals);
-        var typicalWeight = ringBits == 32 ? FindTypicalWeight(plan, hospitals) : null;
-        // Gradients need every bit, and no hospital has more rows than all of them together.
-        if (plan is { Algorithm: FedSgdSettings, Patients: > 0 })
-            typicalWeight = (int)Math.Min(plan.Patients, rules.WeightCap);
+        var typicalWeight = reportedWeight ?? ChooseTypicalWeight(plan, hospitals, ringBits);
         var values = plan.Noise?.Dimension ?? layout.Length;
         var counts = plan.Model.IsScript && !plan.HasNoise ? 1 : 0;               // see ScriptHistory
-        var encoding = new FixedPointEncoding(ringBits, hospitals, rules.WeightCap, rules.Range, values, counts,
+        var encoding = new FixedPointEncoding(ringBits, hospitals, plan.WeightCap, rules.Range, values, counts,
             RingParameters.MaxFractionBits, typicalWeight);
         return plan.HasNoise
             ? encoding
@@ -52,12 +53,7 @@ internal static class TrainingEncoding
             return 64;
         if (plan.Model.IsBuiltIn)
             return 32;
-        if (FindTypicalWeight(plan, hospitals) is null)
-            return 64;
-
-        // The scale is a power of two that suits the weight. So each weight gets at least half the steps of a weight 1.
-        var scaleBits = FixedPointEncoding.ChooseScaleBits(32, hospitals, weight: 1, rules.Range);
-        return Math.ScaleB(1, scaleBits - 1) >= MinStepsPerUnit ? 32 : 64;
+        return plan.Patients > 0 && CountStepsPerUnit(plan, 32, hospitals) >= MinStepsPerUnit ? 32 : 64;
     }
 
     /// <summary>Why the ring is too small for so many hospitals; null if it is not.</summary>
@@ -69,8 +65,21 @@ internal static class TrainingEncoding
             return SettingFault.Describe(InputFaults.NotAllowedTogether, "secure-aggregation.ring-bits",
                 Invariant($"{overflow} {hospitals} hospitals of weight {rules.WeightCap} and range {rules.Range:R}."),
                 "Set ring-bits = 64, or a smaller range or weight-cap.");
+        var steps = CountStepsPerUnit(plan, ChooseRingBits(plan, hospitals), hospitals);
+        if (!plan.Model.IsBuiltIn && !plan.HasNoise && steps * MaxRoundingStep < 1)
+            return DescribeRounding(1 / steps);
         return null;
     }
+
+    /// <summary>Refuses updates that are rounded to multiples of this step.</summary>
+    public static Fault DescribeRounding(double step) => SettingFault.Describe(
+        TrainingFaults.UpdatesRounded, "secure-aggregation.ring-bits",
+        Invariant($"Secure aggregation rounds the hospitals' updates to steps of about {step:0.0e0}."),
+        "Set job.secure-aggregation.ring-bits = 64.");
+
+    // The scale is a power of two that suits the weight. So each weight gets at least half the steps of a weight 1.
+    private static double CountStepsPerUnit(TrainingPlan plan, int ringBits, int hospitals) => Math.ScaleB(
+        1, FixedPointEncoding.ChooseScaleBits(ringBits, hospitals, weight: 1, plan.SecureAggregation.Range) - 1);
 
     private static FixedPointEncoding? TryChoose(TrainingPlan plan, int hospitals)
     {
@@ -84,13 +93,19 @@ internal static class TrainingEncoding
         }
     }
 
-    // The weight of an average hospital, for the small steps of scripts. Null if the job does not tell, and for the
-    // models of tables: their steps are long, so they keep the whole range at any weight.
-    private static int? FindTypicalWeight(TrainingPlan plan, int hospitals)
+    // The weight that the scale suits. A hospital can count for about 64 times as much, with a smaller range.
+    private static int ChooseTypicalWeight(TrainingPlan plan, int hospitals, int ringBits)
     {
-        if (plan.Model.IsBuiltIn)
-            return null;
+        var rules = plan.SecureAggregation;
+        // Gradients need every bit, and no hospital has more rows than all of them together.
+        if (plan is { Algorithm: FedSgdSettings, Patients: > 0 })
+            return (int)Math.Min(plan.Patients, plan.WeightCap);
+        if (ringBits == 64)
+            return (int)Math.Clamp(plan.Patients, rules.WeightCap, plan.WeightCap);
         var average = Math.Ceiling(plan.Patients * plan.Context.Participation.Fraction / hospitals);
-        return average > 0 ? (int)Math.Min(average, plan.SecureAggregation.WeightCap) : null;
+        var largestInRing = Math.Max(rules.WeightCap, Math.ScaleB(1, ringBits - 2) / (hospitals * rules.Range));
+        // Scripts and networks take small steps. Those of a table's model are long, so it keeps the whole range.
+        var smallest = plan.Model.IsBuiltIn || average == 0 ? rules.WeightCap : 1;
+        return (int)Math.Clamp(average, smallest, Math.Min(plan.WeightCap, largestInRing));
     }
 }

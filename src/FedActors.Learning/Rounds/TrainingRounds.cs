@@ -83,6 +83,8 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         // The model would not change, so the next round would fail in the same way.
         if (sum.Decoded.Failed == sum.Decoded.Parties)
             throw new FaultException(DivergenceAdvice.CreateFault("Training diverged at all hospitals."));
+        if (TrainingSumCheck.FindFault(resolved, state, sum.Decoded) is { } fault)
+            throw new FaultException(fault);
         return ApplyUpdate(resolved, state, round: CountTrainedRounds(state) + 1, sum);
     }
 

@@ -25,7 +25,7 @@ internal abstract record TrainingStep : Step
         Model = plan;
         Noise = plan.Noise;
         Patients = plan.PersonCount;
-        WeightCap = plan.SecureAggregation.WeightCap;
+        WeightCap = plan.WeightCap;
         FullWeight = plan.Patients;
     }
 
@@ -34,11 +34,15 @@ internal abstract record TrainingStep : Step
     /// <summary>The model that the round starts from, with the state of its optimiser.</summary>
     public GlobalModel Weights { get; }
 
+    /// <inheritdoc cref="ScriptHistory.TypicalWeight"/>
+    public int? TypicalWeight { get; init; }
+
     public override int Length => Noise?.Dimension ?? Layout.Length;
 
     protected ModelLayout Layout => Plan.Model.Layout;
 
-    public override FixedPointEncoding ChooseEncoding(int hospitals) => TrainingEncoding.Choose(Plan, hospitals);
+    public override FixedPointEncoding ChooseEncoding(int hospitals) =>
+        TrainingEncoding.Choose(Plan, hospitals, TypicalWeight);
 
     public override Fault? FindFault()
     {

@@ -94,11 +94,11 @@ internal static class PrivateSteps
         public ModelQuestion CreateQuestion(AnalysisState state, int length, Func<IPatientQuery> query) =>
             new(EstimatedFeatures.Complete(plan, state).AsTableModel(), length, query);
 
-        /// <summary>A question about the raw inputs that the model imputes, instead of its features.</summary>
+        /// <summary>A question about the raw inputs that a row may lack, instead of its features.</summary>
         public ModelQuestion CreateQuestionAboutInputs(int length, Func<IPatientQuery> query)
         {
             var question = new ModelQuestion(plan, length, query);
-            var filled = plan.Model.Design.Matrix.ImputedVariables.Select(input => input.Value);
+            var filled = plan.Model.Design.Matrix.InputsThatMayBeMissing.Select(input => input.Value);
             var columns = question.Columns with { Design = null, Features = [], Values = [.. filled] };
             return question with { Columns = columns };
         }

@@ -31,6 +31,7 @@ internal sealed class FeatureScalingStage(TrainingPlan plan, CohortCountStage co
             (long)counts.Used, (long)counts.Rows, smallCounts.IsSmall(counts.HeldOut),
             smallCounts.IsSmall(counts.Validation))
         {
+            Hospitals = counts.Hospitals,
             Design = plan.IsDecided && formula is not null ? plan.Model.Design.LeaveOutSmallGroups(formula) : null,
             RareGroup = counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
         });

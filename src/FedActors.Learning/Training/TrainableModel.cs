@@ -39,8 +39,8 @@ public sealed class TrainableModel(TrainingPlan plan)
     /// <inheritdoc cref="TrainingPlan.Noise"/>
     public StepNoise? Noise => plan.Noise;
 
-    /// <summary>Whether a hospital's update counts with its patients, up to the job's weight cap.</summary>
-    public bool HasWeightCap => !plan.IsExactFit && !plan.IsDpAuto;
+    /// <summary>The most patients that a hospital's update counts for; null if the algorithm has no such cap.</summary>
+    public int? WeightCap => plan.IsExactFit || plan.IsDpAuto ? null : plan.WeightCap;
 
     /// <summary>Whether patients who do not train can change the weights: they choose the round, or a script may
     /// use them.</summary>
@@ -84,9 +84,6 @@ public sealed class TrainableModel(TrainingPlan plan)
         return new TrainableModel(inputs.GetCompletedJob(state));
     }
 
-    /// <summary>The same model in a job that differs only in its secure sums.</summary>
-    public TrainableModel WithJob(JobContext job) => new(plan with { Context = job });
-
     /// <summary>The same model with the inputs and the target that its finished job has decided.</summary>
     public TrainableModel WithDesign(ModelDesign decided) => new(plan.With(decided));
 
@@ -108,7 +105,9 @@ public sealed class TrainableModel(TrainingPlan plan)
         var imputesAny =
             estimatedDesign.Matrix.ImputedVariables.Any(
                 input => rows.Select(input.Value.Bind(table)).Any(double.IsNaN));
-        return imputesAny ? new TrainableModel(plan.With(estimatedDesign)) : null;
+        var scales = estimatedDesign.Features.Select(feature => feature.Scale);
+        var isRescaled = !scales.SequenceEqual(plan.Model.Design.Features.Select(feature => feature.Scale));
+        return imputesAny || isRescaled ? new TrainableModel(plan.With(estimatedDesign)) : null;
     }
 
     /// <summary>The probability from which a case counts as positive.</summary>

@@ -129,7 +129,8 @@ internal static class TrainingBinder
         if (plan.IsDpAuto || model.IsNetwork)
             return plan with { Model = model };
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
-        var squaredLength = Math.Max(model.Features.Length, 1 + DataIndependentDefaults.GetMaxSquaredNorm(scaled));
+        var terms = model.Features.Length - scaled.Marked.Length;
+        var squaredLength = Math.Max(terms, 1 + DataIndependentDefaults.GetMaxSquaredNorm(scaled));
         plan = plan with { Model = model, Algorithm = plan.Algorithm.WithModelDefaults(model, squaredLength) };
         if (!plan.Privacy.DerivesClip)
             return plan;

@@ -45,8 +45,7 @@ public sealed class TrainingRequest(JobContext job)
         if (!model.IsScript && !bound.CanAdopt(earlier.Design))
             throw Refuse("The model to start from has different inputs or input levels.",
                 "Give both jobs the same inputs or formula, and the same dictionary. With differential privacy, the "
-                    + "model needs all declared levels, and marks the missing values of the columns that declare a "
-                    + "code for them.");
+                    + "model needs all declared levels.");
         var inherited = model.IsScript ? "" : ModelJson.Describe(earlier.Model).ToJsonString();
         return new JobStart(weights.Hash, WarmStartMetadata.Serialize(inherited, result)!, NominalPatients: 0);
     }

@@ -1,5 +1,3 @@
-using System.Numerics;
-using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
@@ -23,7 +21,6 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
 
     private const int MaxNearCopyNotes = 5;
     private const int MaxHospitalsNamed = 5;
-    private const int MaxWeightCap = 1 << 24;
 
     private Cohort Cohort => opened.Cohort;
 
@@ -40,8 +37,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         var data = PrepareData(design);
 
         var patients = CountPatients(data);
-        var adjustedJob = WithSufficientWeightCap(data, model);
-        var run = adjustedJob.Run;
+        RequireSufficientWeightCap(data, model);
+        var run = opened.Run;
         if (run.Model!.NeedsNominalPatients)
             run = opened.File.Check(run.Context with { Start = run.Context.Start with { NominalPatients = patients } });
         opened.RequireHospitals(run);
@@ -49,10 +46,8 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
         // With differential privacy, the clip and the steps follow from the number of patients.
         if (run.Context.HasNoise)
             model = TrainableModel.Find(run.Model)!;
-        else
-            model = model.WithJob(run.Context);
         NoteConcerns(run, design, data);
-        return new SimulatedTraining(adjustedJob, run, model.WithPatients(patients), data)
+        return new SimulatedTraining(opened, run, model.WithPatients(patients), data)
         {
             LeftOut = DescribeLeftOut(data, design),
         };
@@ -101,27 +96,14 @@ internal sealed class TrainingSetup(OpenedJob opened, SimulationOptions options,
             $"{Path}: job.patients", $"Write {counted}, or remove the key: a simulation counts its patients."));
     }
 
-    // Raises the default weight cap if a hospital exceeds it. With differential privacy, the cap also determines the
-    // noise, so it is never raised automatically.
-    private OpenedJob WithSufficientWeightCap(FederatedData data, TrainableModel model)
+    private void RequireSufficientWeightCap(FederatedData data, TrainableModel model)
     {
         var largest = data.Hospitals.MaxBy(GetHospitalWeight)!;
         var patients = GetHospitalWeight(largest);
-        var settings = opened.Context.Settings;
-        var cap = settings.SecureAggregation.WeightCap;
-        if (patients <= cap || !model.HasWeightCap)
-            return opened;
-        if (patients > MaxWeightCap || opened.Context.HasNoise || cap != new SecureAggregationPlan().WeightCap)
+        if (model.WeightCap is { } cap && patients > cap)
             throw new FaultException(new Fault(InputFaults.ValueOutOfRange,
                 $"{largest.Hospital} trains on {patients} patients, above the cap of {cap}.",
                 $"{Path}: job.secure-aggregation.weight-cap", $"Set it to {patients} or more."));
-
-        cap = (int)BitOperations.RoundUpToPowerOf2((uint)patients);
-        notes.Add(Invariant($"{largest.Hospital} trains on {patients:#,0} patients, so this run uses a larger limit. ")
-            + $"In a real federation, set it in the job: secure-aggregation {{ weight-cap = {cap}, ring-bits = 64 }}.");
-        var secure = settings.SecureAggregation with { WeightCap = cap, RingBits = 64 };
-        var adjustedJob = opened.Context with { Settings = settings with { SecureAggregation = secure } };
-        return opened with { Run = opened.File.Check(adjustedJob) };
     }
 
     private void NoteConcerns(AnalysisRun run, ModelDesign design, FederatedData data)

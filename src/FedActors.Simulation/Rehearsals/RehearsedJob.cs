@@ -154,13 +154,6 @@ public sealed class RehearsedJob
         // A hospital's nominal patient count can exceed its true count, so the total is stated explicitly.
         if (model.Weights.NeedsNominalPatients)
             job["patients"] = model.Patients;
-        var secure = Context.Settings.SecureAggregation;
-        if (secure != Opened.File.Read().Settings.SecureAggregation)
-        {
-            var section = job["secure-aggregation"] ??= new JsonObject();
-            section["weight-cap"] = secure.WeightCap;
-            section["ring-bits"] = secure.RingBits;
-        }
         // The nodes get the simulation's split as the column held_out, and would refuse a held-out proportion as well.
         if (Opened.Run.Limits.HeldOut > 0)
             job["evaluation"]?.AsObject().Remove("held-out");

@@ -1,6 +1,7 @@
 //  The constants of a job with differential privacy
 //      Means over patients would reveal more than epsilon says. So the constants follow from the public dictionary.
 //  Scale:    the range of each column of the design matrix becomes -1.5 to 1.5. Indicators stay 0 or 1.
+//  Missing:  no exact count may decide which inputs get a missing-value indicator, so all of them do.
 //  Clip:     not for dp-auto, which finds its own. In a logistic regression, a row's gradient is
 //            (risk - outcome) times its features and a 1 for the intercept.
 //            Patients with a rare outcome have the longest gradients, so a small clip makes all risks too low. The
@@ -50,12 +51,13 @@ public static class DataIndependentDefaults
         }
     }
 
-    /// <summary>The design with a term <c>is.na()</c> for each input that declares a code for missing values.</summary>
+    /// <summary>The design with a term <c>is.na()</c> for each input, because any cell can be empty. A network's terms
+    /// must fit its first layer, so it gets one only for an input that declares a code for missing values.</summary>
     public static ModelDesign WithMissingIndicators(ModelDesign design, DataDictionary dictionary)
     {
-        var variables = design.Bind(dictionary).Variables;
-        var withMissingCodes = variables.Where(item => design.FillsMissing && !item.Value.Column!.Missing.IsEmpty);
-        return design with { Marked = [.. withMissingCodes.Select(variable => variable.Name)] };
+        var inputs = design.FillsMissing ? design.Bind(dictionary).Variables : [];
+        var marked = inputs.Where(input => !design.HasFixedTerms || !input.Value.Column!.Missing.IsEmpty);
+        return design with { Marked = [.. marked.Select(input => input.Name)] };
     }
 
     /// <summary>The largest squared length of a row's features. All indicators of one term have at most one 1.

@@ -16,11 +16,13 @@ public sealed class DesignMatrix
 
     private readonly ModelDesign _design;
     private readonly ILookup<string, CategoryLevels> _categories;
+    private readonly HashSet<string> _marked;
 
     internal DesignMatrix(ModelDesign design)
     {
         _design = design;
         _categories = design.Categories.ToLookup(category => category.Name);
+        _marked = [.. design.Marked];
     }
 
     /// <summary>The terms that the job requests, without those dropped because of small groups.</summary>
@@ -37,9 +39,12 @@ public sealed class DesignMatrix
     /// <summary>Whether the only feature is 0 for every patient.</summary>
     public bool HasNoTerms => Formula.Variables.Contains(Placeholder);
 
+    /// <summary>The variables that a row may lack. A formula has none, because it excludes such a row.</summary>
+    public List<Variable> InputsThatMayBeMissing =>
+        field ??= _design.FillsMissing ? [.. RequestedFormula.Variables] : [];
+
     /// <summary>The numeric variables whose missing values are imputed.</summary>
-    public List<Variable> ImputedVariables =>
-        field ??= [.. RequestedFormula.Variables.Where(variable => _design.FillsMissing && !variable.HasLevels)];
+    public List<Variable> ImputedVariables => field ??= InputsThatMayBeMissing.FindAll(input => !input.HasLevels);
 
     /// <summary>The rows for which the model has a prediction.</summary>
     public Selection Predictable => field ??= RequireDeclaredValues(RequireTerms(new Selection()));
@@ -54,7 +59,7 @@ public sealed class DesignMatrix
     public static string GetMissingIndicatorName(Variable input) => $"is.na({input.Name})";
 
     /// <summary>Whether a further term marks the missing values of an input.</summary>
-    public bool HasMissingIndicator(Variable input) => _design.Marked.Contains(input.Name);
+    public bool HasMissingIndicator(Variable input) => _marked.Contains(input.Name);
 
     /// <summary>The indices of a category's levels in the model, with the reference first.</summary>
     public ImmutableArray<int> ListLevels(Variable variable)

@@ -1,0 +1,115 @@
+//  A generous range costs no accuracy
+//      A number is scaled by its declared range, so one that fills a tiny part of it would drown in the noise. One
+//      noisy histogram finds how far each number lies from 0, or from the end of its range that is nearest to 0. The
+//      model then scales it as if the dictionary had declared a range of that size.
+//  Values:   those beyond the narrower range are used as they are. No sum relies on a range for its privacy.
+
+using FedActors.Core.Results;
+using FedActors.Core.Steps;
+using FedActors.Learning.Plans;
+using FedActors.Learning.Trainers;
+using FedActors.Tables.Designs;
+using FedActors.Tables.Formulas;
+
+namespace FedActors.Learning.DpAuto;
+
+/// <summary>Narrows the declared ranges of a table's numbers, and of a numeric target, to their order of magnitude.
+/// </summary>
+internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
+{
+    private const double End = DataIndependentDefaults.MaxScaledValue;
+
+    // A range is generous if it reaches beyond so many times the size of its values. It then ends at NarrowReach.
+    private const double GenerousReach = 10;
+    private const double NarrowReach = 3;
+
+    public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
+        "a histogram of each number's magnitude, with differential privacy", rounds: 1,
+        Count == 0 ? 0 : plan.Budget.ToParts(MagnitudeHistogram.Allocation.LargestShare));
+
+    public MaxVectorLengths MaxVectorLengths => new(MagnitudeHistogram.Bins * Count);
+
+    private ModelDesign Design => plan.Model.Design;
+
+    // The indexes of the numbers among the design's features.
+    private int[] Numbers => field ??= MayRescale
+        ? [.. Design.Matrix.Design.Columns.Index().Where(item => !item.Item.IsIndicator).Select(item => item.Index)]
+        : [];
+
+    private int Count => Numbers.Length + (InputScalingStage.HasNumericTarget(plan.Model) ? 1 : 0);
+
+    // Earlier weights fit only the scales that they were trained on. A network's file always has weights.
+    private bool MayRescale => !Design.Columns.IsEmpty && plan.Context.Terms.StartFrom is null
+        && (plan.Model.IsNetwork || plan.Context.Terms.Weights is null);
+
+    private Feature Target => new("", Design.Target.Centre!.Value, plan.Model.Unit);
+
+    /// <summary>The range of a numeric target, in the units that its declared range gives it.</summary>
+    public static ScaledRange ReadTargetRange(AnalysisState state) => state.Find<ScaledRange>() ?? ScaledRange.Whole;
+
+    public Step? NextStep(AnalysisState state)
+    {
+        if (state.Sums > 0 || Count == 0)
+            return null;
+        var histogram = new MagnitudeHistogram([.. ListColumns()]);
+        var question = plan.CreateQuestion(state, histogram.Length, () => histogram);
+        return plan.Ask(state, "prepare", MagnitudeHistogram.Allocation.ChooseParts(plan, state, Count), question);
+    }
+
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        double[] counts = [.. sum.Totals.Take(MagnitudeHistogram.Bins * Count)];
+        var sizes = MagnitudeHistogram.FindSizes(counts, sum.Noise, isBounded: true);
+        if (InputScalingStage.HasNumericTarget(plan.Model))
+            state = state.With(Narrow(Target, sizes[^1]));
+        var features = Design.Features.ToBuilder();
+        foreach (var (k, size) in Numbers.Zip(sizes))
+            features[k] = Rescale(features[k], Narrow(features[k], size));
+        return features.SequenceEqual(Design.Features) ? state : state.With(new EstimatedFeatures([.. features]));
+    }
+
+    public JobResult Finish(AnalysisState state, JobResult result) => result;
+
+    private static double FindOrigin(Feature feature) => Math.Clamp(feature.Apply(0), -End, End);
+
+    // The far end of the range lies at the histogram's largest size.
+    private static double FindUnit(Feature feature) =>
+        (End + Math.Abs(FindOrigin(feature))) / MagnitudeHistogram.LargestSize;
+
+    private static ScaledRange Narrow(Feature feature, double size)
+    {
+        if (GenerousReach * size >= MagnitudeHistogram.LargestSize)
+            return ScaledRange.Whole;
+        var reach = NarrowReach * size * FindUnit(feature);
+        var low = Math.Max(-End, FindOrigin(feature) - reach);
+        var high = Math.Min(End, FindOrigin(feature) + reach);
+        return new ScaledRange((low + high) / 2, (high - low) / (2 * End));
+    }
+
+    private static Feature Rescale(Feature feature, ScaledRange range)
+    {
+        var centre = feature.Centre + feature.Scale * range.Centre;
+        return feature with { Centre = centre, Scale = feature.Scale * range.Width, Fill = centre };
+    }
+
+    private IEnumerable<MeasuredColumn> ListColumns()
+    {
+        var firstTerm = plan.Model.IsProbe ? plan.Model.Network!.Probe!.TermsAt : 0;
+        foreach (var k in Numbers)
+            yield return new MeasuredColumn(firstTerm + k, FindOrigin(Design.Features[k]), FindUnit(Design.Features[k]));
+        if (!InputScalingStage.HasNumericTarget(plan.Model))
+            yield break;
+        // A probe's regression leaves its target unscaled.
+        var (_, centre, scale) = plan.Model.IsProbe ? Target : new Feature("");
+        yield return new MeasuredColumn(Term: null, centre + scale * FindOrigin(Target), scale * FindUnit(Target));
+    }
+}
+
+/// <summary>A part of a declared range. The state has that of a numeric target.</summary>
+/// <param name="Centre">On the scale of the declared range, whose own centre is 0.</param>
+/// <param name="Width">As a share of the declared width.</param>
+[StatePart("target-range")]
+internal sealed record ScaledRange(double Centre, double Width)
+{
+    public static ScaledRange Whole { get; } = new(Centre: 0, Width: 1);
+}
