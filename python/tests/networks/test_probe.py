@@ -178,12 +178,25 @@ class Training(SimulationCase):
                 self.assertIn("is a linear probe", " ".join(fit.json["methods"]))
                 self.assertEqual([warning[:7] for warning in fit.warnings], ["FA-4094"])
 
-    def test_with_noise_a_probe_warns_if_its_features_differ_widely_in_size(self):
-        net = Net(lambda net, x, _: net.head(x * torch.tensor([1.0, 1, 1, 100, 100, 100])), 6)
+    def test_with_noise_a_probe_learns_from_features_that_differ_widely_in_size(self):
+        def score(factor):
+            net = Net(lambda net, x, _: net.head(x * torch.tensor([1.0, factor, factor, factor, factor, 1])), 6)
+            fit = fa.simulation(self.frame, compare=False).train("sick", model=net, inputs=[IMAGE], epsilon=8)
+            self.assertNotIn("FA-4084", str(fit.warnings))
+            return self.read_summary(fit)["federated"]["auroc"]
 
-        fit = fa.simulation(self.frame, compare=False).train("sick", model=net, inputs=[IMAGE], epsilon=8)
+        self.assertAlmostEqual(score(1e4), score(1.0), delta=0.02)
 
-        self.assertIn("Scale the features to a similar size", " ".join(fit.warnings))
+    def test_a_network_is_refused_a_missing_category_unless_a_variable_marks_it(self):
+        self.frame.loc[::4, "sex"] = None
+        frame = self.frame.drop(columns=PIXELS)
+        study = fa.simulation(frame, compare=False, variables={"no_sex": {"is": "is.na(sex)"}})
+        for keys in [{}, {"epsilon": 8}]:
+            with self.subTest(keys):
+                with self.assertRaisesRegex(fa.JobError, "FA-4160"):
+                    study.train("sick", model=Net(between(1), 8), inputs=[IMAGE, "age", "sex"], **keys)
+                fit = study.train("sick", model=Net(between(1), 9), inputs=[IMAGE, "age", "sex", "no_sex"], **keys)
+                self.assertGreater(self.read_summary(fit)["federated"]["auroc"], 0.8)
 
     def test_the_trained_module_gives_the_predictions_of_the_result(self):
         fit = self.train("size", 100, epsilon=8)

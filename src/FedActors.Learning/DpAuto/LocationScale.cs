@@ -123,11 +123,11 @@ internal sealed record LocationScale(
         var variance = UsedColumns * noise * noise;
         var weight = Error * Error / (Error * Error + variance);
         var shift = KeepUsed(means.Values.Zip(Known, (mean, known) => weight * Bound * mean / known));
+        var moves = KeepUsed(shift.Zip(Gains, (distance, gain) => distance / gain));
         var countVariance = DeterministicSum.Dot(shift, shift) * countError * countError;
         return this with
         {
-            Centre = [.. Centre.Select((centre, column) =>
-                Gains[column] > 0 ? centre + shift[column] / Gains[column] : centre)],
+            Centre = [.. Centre.Zip(moves, (centre, move) => centre + move)],
             Error = Math.Sqrt(weight * variance + countVariance),
             Passes = Passes + 1,
             Stage = LocationStage.Radius,

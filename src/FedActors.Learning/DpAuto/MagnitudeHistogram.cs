@@ -106,8 +106,10 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
     {
         var pooled = Pool(counts);
         var min = CriticalValue * noise * Math.Sqrt(2.0 * counts.Length / Bins);
-        return [.. Enumerable.Range(0, Bins - 1).Where(pair =>
-            CountPair(pooled, pair) > Math.Max(min, Math.Max(CountPair(pooled, pair - 1), CountPair(pooled, pair + 1))))];
+        return [.. Enumerable.Range(0, Bins - 1).Where(pair => CountPair(pooled, pair) > min && IsHighest(pair))];
+
+        bool IsHighest(int pair) =>
+            CountPair(pooled, pair) > Math.Max(CountPair(pooled, pair - 1), CountPair(pooled, pair + 1));
     }
 
     private static double[] Pool(double[] counts)

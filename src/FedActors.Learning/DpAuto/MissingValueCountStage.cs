@@ -3,6 +3,7 @@ using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Protocol.Text;
@@ -20,6 +21,9 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
     // A column that is nearly empty must not get a long step.
     private const double MinObservedFraction = 0.2;
 
+    // An indicator trains if its share exceeds so many standard deviations. Only a clear share stops a network.
+    private const double HintValue = 2, CriticalValue = 4;
+
     private static readonly BudgetAllocation Allocation = new(Precision: 0.01, LargestShare: 0.03);
 
     public AnalysisLimits Limits => field ??= new(MaxRounds: 1)
@@ -32,6 +36,8 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
 
     private Variable[] Inputs =>
         field ??= plan.Model.Design.Columns.IsEmpty ? [] : [.. plan.Model.Design.Matrix.InputsThatMayBeMissing];
+
+    private HashSet<Variable> Unmarked => field ??= [.. NetworkInputs.ListUnmarked(plan.Model.Design)];
 
     private double Weight => 1 / Math.Sqrt(2 * Inputs.Length);
 
@@ -58,10 +64,13 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
         {
             var plain = means.Values[k];
             var stressed = means.Values[Inputs.Length + k];
-            if (Math.Max(plain, stressed) <= 2 * means.Noise)
+            if (Math.Max(plain, stressed) <= HintValue * means.Noise)
                 continue;
             // If the noise hides the plain share, the stressed one gives a lower bound.
-            var share = plain > 2 * means.Noise ? plain / Weight : stressed * Math.Sqrt(2);
+            var share = plain > HintValue * means.Noise ? plain / Weight : stressed * Math.Sqrt(2);
+            var isClear = stressed > CriticalValue * means.Noise && share > NetworkInputs.MaxUnmarkedShare;
+            if (isClear && input.HasLevels && plan.Model.IsNetwork && Unmarked.Contains(input))
+                throw NetworkInputs.RefuseUnmarked(input);
             shares.Add(new MissingShare(input.Value.Column!.Name, share));
         }
         return state.With(new MissingShares([.. shares]));
@@ -87,8 +96,7 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
     {
         if (!InputScalingStage.AppliesTo(plan))
             return "Missing values were filled in as in the model that the job started from.";
-        var matrix = plan.Model.Design.Matrix;
-        var unmarked = Inputs.Where(input => HasMissingValues(state, input) && !matrix.HasMissingIndicator(input));
+        var unmarked = Inputs.Where(input => HasMissingValues(state, input) && Unmarked.Contains(input));
         if (unmarked.Select(input => $"'{input.Value.Column!.Name}'").ToList() is not [_, ..] names)
             return "Additional inputs indicate the missing values, so the model learns what they mean.";
         return $"The model has no missing-value indicator for {TruncatedList.Of(names)}, so a missing number counts as "

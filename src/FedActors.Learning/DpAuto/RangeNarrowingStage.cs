@@ -95,8 +95,9 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
     private IEnumerable<MeasuredColumn> ListColumns()
     {
         var firstTerm = plan.Model.IsProbe ? plan.Model.Network!.Probe!.TermsAt : 0;
+        var features = Design.Features;
         foreach (var k in Numbers)
-            yield return new MeasuredColumn(firstTerm + k, FindOrigin(Design.Features[k]), FindUnit(Design.Features[k]));
+            yield return new MeasuredColumn(firstTerm + k, FindOrigin(features[k]), FindUnit(features[k]));
         if (!InputScalingStage.HasNumericTarget(plan.Model))
             yield break;
         // A probe's regression leaves its target unscaled.

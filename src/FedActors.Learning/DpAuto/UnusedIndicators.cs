@@ -39,9 +39,10 @@ internal sealed class UnusedIndicators(TrainingPlan plan, AnalysisState state)
         foreach (var category in Inputs.Where(input => input.HasLevels))
         {
             var indicator = columns[DesignMatrix.GetMissingIndicatorName(category)].Single();
+            var levels = columns[category.Name];
             for (var output = 0; output < outputs; output++)
                 weights[Locate(indicator, output)] =
-                    columns[category.Name].Sum(level => Math.Clamp(shares[level], 0, 1) * weights[Locate(level, output)]);
+                    levels.Sum(level => Math.Clamp(shares[level], 0, 1) * weights[Locate(level, output)]);
         }
         return GlobalModel.Of(weights, element: plan.Model.Element);
 

@@ -32,4 +32,11 @@ public static class NetworkFaults
     /// <remedy>If FedActors trained the network, validate that training job's result instead, because it includes the
     /// centres and scales. Otherwise, apply your scaling as the first step of the module.</remedy>
     public static readonly FaultNumber InputsUnscaled = new(4158, ExitCode.Done);
+
+    /// <summary>The job stopped before training, because more than 1% of the patients lack a category or a boolean that
+    /// is an input of its network. A network's terms are fixed, so it has no indicator for these patients, and would
+    /// mistake them for patients with the first value.</summary>
+    /// <remedy>Define a variable such as <c>variables.no_stage.is = "is.na(stage)"</c>, add it to the inputs, and give
+    /// the network one more term. Alternatively, exclude these patients with <c>where = "!is.na(stage)"</c>.</remedy>
+    public static readonly FaultNumber CategoryMissing = new(4160, ExitCode.BadInput);
 }

@@ -6,6 +6,7 @@ using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Learning.Networks;
 
@@ -13,6 +14,9 @@ namespace FedActors.Learning.Networks;
 /// </summary>
 public static class NetworkInputs
 {
+    /// <summary>The share of the patients who may lack a category that has no missing-value indicator.</summary>
+    internal const double MaxUnmarkedShare = 0.01;
+
     /// <summary>The names of the terms that a network gets for these inputs. Columns of files give none.</summary>
     /// <exception cref="FaultException">FA-2071: an input is not declared.</exception>
     public static ImmutableArray<string> List(ImmutableArray<string> inputs, DataDictionary dictionary) =>
@@ -55,6 +59,27 @@ public static class NetworkInputs
             throw Refuse("The network is described as a linear probe, but its trained tensors are not one layer.");
         if (model.Design.ListColumns().FirstOrDefault(IsFeatureName) is { } taken)
             throw Refuse($"The column '{taken}' needs a different name, because this one is reserved for features.");
+    }
+
+    /// <summary>The inputs whose missing values no term shows, neither an indicator nor a variable of the job.
+    /// </summary>
+    internal static IEnumerable<Variable> ListUnmarked(ModelDesign design)
+    {
+        var variables = design.Variables.Where(variable => design.Inputs.Any(variable.HasName))
+            .Select(variable => ExpressionText.Normalise(variable.Is)).ToList();
+        return design.Matrix.InputsThatMayBeMissing.Where(input => !design.Matrix.HasMissingIndicator(input)
+            && !variables.Exists(text => text.Contains(
+                DesignMatrix.GetMissingIndicatorName(input), StringComparison.OrdinalIgnoreCase)));
+    }
+
+    /// <summary>FA-4160, for a category that a network would read as its first value in too many rows.</summary>
+    internal static FaultException RefuseUnmarked(Variable category)
+    {
+        var indicator = DesignMatrix.GetMissingIndicatorName(category);
+        return SettingFault.Refuse(NetworkFaults.CategoryMissing, "inputs",
+            $"Some patients lack {category.Name}, and the network would mistake that for its first value.",
+            $"Define a variable that is {indicator}, add it to the inputs, and give the network one more term. Or "
+            + $"exclude these patients with the condition !{indicator} in job.where.");
     }
 
     internal static FaultException Refuse(string what) => SettingFault.Refuse(NetworkFaults.NetworkUnfit, "model.file",

@@ -350,8 +350,8 @@ public sealed record TrainingPlan(
     public string? Inherit(JobResult earlier) => WarmStartMetadata.Serialize(InheritModel(earlier), earlier);
 
     /// <summary>Whether the job can reuse the levels and scaling of an earlier model, which that model's weights
-    /// require. With differential privacy it may lack missing-value indicators, but no other feature, because the signed
-    /// job's clip and sizes follow from them.</summary>
+    /// require. With differential privacy it may lack missing-value indicators, but no other feature, because the
+    /// signed job's clip and sizes follow from them.</summary>
     public bool CanAdopt(ModelDesign earlier)
     {
         if (!earlier.IsDecided || Model.IsScript)

@@ -1,4 +1,3 @@
-using System.Numerics.Tensors;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
@@ -46,10 +45,8 @@ internal sealed class ScriptRounds(TrainingPlan plan, Func<AnalysisState, Traini
         var step = 1 / (TrainingEncoding.Choose(plan, sum.Parties, history.TypicalWeight).Scale * averageWeight);
         if (step <= TrainingEncoding.MaxRoundingStep)
             return history;
-        if (round == plan.Rounds && FindLargestChange() < MinStepsInUpdate * step)
+        if (round == plan.Rounds && sum.Mean.Max(Math.Abs) < MinStepsInUpdate * step)
             throw new FaultException(TrainingEncoding.DescribeRounding(step));
         return history with { TypicalWeight = (int)Math.Ceiling(averageWeight) };
-
-        double FindLargestChange() => Math.Abs(TensorPrimitives.MaxMagnitude(sum.Mean.ToArray()));
     }
 }

@@ -6,6 +6,7 @@
 
 using System.Runtime.CompilerServices;
 using FedActors.Core.Settings;
+using FedActors.Learning.Networks;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation.Measures;
@@ -28,8 +29,11 @@ internal sealed class FeatureMoments(ModelDesign draft)
     private const int CellsPerBlock = 1 << 21;
 
     private readonly Design _design = draft.Matrix.Design;
-    private readonly Variable[] _inputs =
-        draft.FillsMissing && !draft.HasFixedTerms ? [.. draft.Matrix.RequestedFormula.Variables] : [];
+
+    // A network keeps its terms, so only a category without an indicator needs a count there.
+    private readonly Variable[] _inputs = draft.HasFixedTerms
+        ? [.. NetworkInputs.ListUnmarked(draft).Where(input => input.HasLevels)]
+        : [.. draft.Matrix.InputsThatMayBeMissing];
 
     /// <summary>The patients who lack each input, then the sums of each column, and then those of the target.</summary>
     public int Length => _inputs.Length + (_design.Columns.Length + 1) * ColumnSums.Length;
@@ -51,7 +55,8 @@ internal sealed class FeatureMoments(ModelDesign draft)
     /// <summary>Completes the design from the totals: drops constant inputs, adds missing-value indicators, and scales
     /// the features.</summary>
     /// <param name="notes">Receives one for each input that is left out.</param>
-    /// <exception cref="FaultException">FA-2005, FA-2012: the target or all inputs have only one value.</exception>
+    /// <exception cref="FaultException">FA-2005, FA-2012: the target or all inputs have only one value. FA-4160: a
+    /// network would misread a missing category.</exception>
     public ModelDesign CompleteDesign(double[] totals, JobContext job, List<ChangeNote> notes)
     {
         var summaries = totals[_inputs.Length..].Chunk(ColumnSums.Length).Select(ColumnSums.Read).ToList();
@@ -59,6 +64,13 @@ internal sealed class FeatureMoments(ModelDesign draft)
         var design = draft with { Target = CompleteTarget(summaries[^1]) };
         foreach (var (input, missing) in _inputs.Zip(totals))
         {
+            var isFrequent = missing >= Math.Max(MinMissingForIndicator, job.MinimumCount);
+            if (draft.HasFixedTerms)
+            {
+                if (isFrequent && missing > NetworkInputs.MaxUnmarkedShare * summaries[^1].Count)
+                    throw NetworkInputs.RefuseUnmarked(input);
+                continue;
+            }
             var name = input.Value.Column!.Name;
             // A category that has lost small levels stays, because it still selects the patients.
             var excludesPatients =
@@ -71,7 +83,7 @@ internal sealed class FeatureMoments(ModelDesign draft)
                 notes.Add(new ChangeNote(ExplainConstant(name, missing, rows, advice), [name]));
                 design = design with { Inputs = design.Inputs.Remove(name) };
             }
-            else if (missing >= Math.Max(MinMissingForIndicator, job.MinimumCount))
+            else if (isFrequent)
             {
                 design = design with { Marked = design.Marked.Add(input.Name) };
             }

@@ -112,7 +112,7 @@ public sealed class DpAutoTests
 
         var trained = await Open("logistic-regression", "died", 1, $"data.query=\"{Query}\"").TrainAsync(seed: 4);
 
-        Assert.That(TrainedModel.ReadPlan(trained.Result).Design.Features[1].Fill, Is.EqualTo(5).Within(1));
+        Assert.That(TrainedModel.ReadPlan(trained.Result).Design.Features[2].Fill, Is.EqualTo(5).Within(1));
         Assert.That(trained.Metrics.Auroc, Is.GreaterThan(0.78));
         Assert.That(trained.Codes, Is.EqualTo(["FA-4094"]));
     }

@@ -40,6 +40,7 @@ internal sealed class FuzzCoverage
         "train prepare", "train train", "train calibrate", "train evaluate",
         "train on Training", "train on HeldOut", "train on All", "train on All after HeldOut",
         "train with start-from", "validate with start-from", "validate with model.from",
+        "train MagnitudeHistogram", "train MissingQuery", "train LocationQuery",
     ];
 
     private readonly HashSet<string> _reached = [];
@@ -83,7 +84,7 @@ internal sealed class FuzzCoverage
             return;
         _reached.UnionWith(JobSetting.All.Where(job.Has).Select(setting => $"{setting}"));
         _reached.UnionWith(job.ListWords());
-        _reached.UnionWith(run.Steps.Select(step => $"{job.Analysis} {step}"));
+        _reached.UnionWith(run.Steps.Concat(run.Queries).Select(step => $"{job.Analysis} {step}"));
         _reached.UnionWith(run.Sets.Select(sets => $"{job.Analysis} on {sets}"));
         if (run.Sets.IsSupersetOf([PatientSets.HeldOut, PatientSets.All]))
             _reached.Add($"{job.Analysis} on All after HeldOut");

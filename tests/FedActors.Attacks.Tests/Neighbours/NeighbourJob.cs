@@ -14,6 +14,7 @@ using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Simulation.Federation;
 using FedActors.Statistics.Regression;
+using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Attacks.Tests.Neighbours;
 
@@ -39,6 +40,9 @@ internal sealed class NeighbourJob
 
     /// <summary>The names of the sums that the hospitals have answered.</summary>
     public List<string> Steps { get; } = [];
+
+    /// <summary>The types of the private queries in these sums.</summary>
+    public HashSet<string> Queries { get; } = [];
 
     /// <summary>The patients that these sums have read.</summary>
     public HashSet<PatientSets> Sets { get; } = [];
@@ -108,6 +112,8 @@ internal sealed class NeighbourJob
                 await comparison.CompareWorkAsync(changed);
             HasEqualWork = changed is not null;
             Steps.Add(step.Name);
+            if (step is SumStep { Question: PrivateQuestion question })
+                Queries.Add(question.CreateQuery().GetType().Name);
             Sets.Add(step.Sets);
             if (comparison.IsMoved)
                 MovedBy = tables.Traits;

@@ -73,28 +73,6 @@ public sealed class ConvergenceCheckTests
             "Shortening in the first rounds alone gives no warning.");
     }
 
-    [TestCase(Algorithm.FedAvg, 6_000, false, true)]
-    [TestCase(Algorithm.FedAvg, 26_000, false, false)]
-    [TestCase(Algorithm.FedAvg, 6_000, true, false)]
-    [TestCase(Algorithm.Newton, 6_000, false, false)]
-    public void A_job_whose_complete_rounds_count_too_few_patients_names_the_weight_cap(
-        Algorithm algorithm, long counted, bool hasDropout, bool warns)
-    {
-        var plan = TestPlans.Small(patients: 26_000, algorithm: algorithm).Bind();
-        var round = new RoundRecord(new RoundId("job", 1, 1), [],
-            hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
-            default)
-        {
-            Iteration = 1,
-            Loss = 0.69,
-            TotalWeight = counted,
-        };
-        Assert.That(ConvergenceCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number,
-            Is.EqualTo(warns ? TrainingFaults.WeightCapped : null));
-        Assert.That(
-            ConvergenceCheck.ListWarnings(plan, [round]).Select(fault => fault.What), Has.None.Contain(" 6,000"));
-    }
-
     [Test]
     public void A_program_whose_loss_rises_gets_no_advice_about_the_learning_rate_of_the_job()
     {

@@ -8,6 +8,7 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Learning.Tests.Rounds;
+using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -104,32 +105,78 @@ public sealed class NetworkTrainingTests
         });
 
     [Test]
-    public async Task Programs_that_name_far_fewer_patients_than_the_job_has_get_a_warning_about_rounding()
+    public async Task Scripts_that_name_far_fewer_patients_than_the_job_has_get_a_finer_scale()
     {
         var federation = new Federation([5, 5, 5], total: 6000);
+        var rounds = TrainKind.CreateRounds(federation.Plan with { Evaluation = new() { ByHospitals = false } });
+        var start = AnalysisState.Empty with { Weights = federation.Model };
 
-        await federation.RunAsync((_, _) => 1);
+        var sum = await federation.RunAsync((_, _) => 1);
 
-        Assert.That(federation.ListWarnings().Single().Number, Is.EqualTo(TrainingFaults.UpdatesRounded));
+        var next = rounds.NextStep(rounds.Update(start, new DecryptedSum(sum)))!;
+        Assert.That(1 / (5 * federation.Code.Scale), Is.GreaterThan(1e-5));
+        Assert.That(1 / (5 * next.ChooseEncoding(hospitals: 3).Scale), Is.LessThan(1e-7));
+    }
+
+    [TestCase(1e-5f, true)]
+    [TestCase(1f, false)]
+    public async Task A_last_round_fails_if_the_rounding_spoils_its_update(float change, bool fails)
+    {
+        var federation = new Federation([5, 5, 5], total: 6000);
+        var plan = federation.Plan with { Evaluation = new() { ByHospitals = false } };
+        var rounds = TrainKind.CreateRounds(plan with { Algorithm = plan.Algorithm with { Rounds = 1 } });
+        var start = AnalysisState.Empty with { Weights = federation.Model };
+
+        var sum = await federation.RunAsync((_, weights) => weights[Weight] += change);
+
+        Assert.That(() => rounds.Update(start, new DecryptedSum(sum)),
+            fails ? Throws.InstanceOf<FaultException>().With.Message.Contains("FA-4036") : Throws.Nothing);
+    }
+
+    [TestCase(64, false)]
+    [TestCase(65, true)]
+    public void A_ring_that_would_round_the_updates_is_refused_before_the_job_starts(int hospitals, bool isRefused)
+    {
+        var plan = new Federation([20, 20, 20], ringBits: 32).Plan;
+
+        Assert.That(TrainingEncoding.CheckCapacity(plan, hospitals)?.Number,
+            Is.EqualTo(isRefused ? TrainingFaults.UpdatesRounded : null));
     }
 
     [Test]
-    public async Task Warnings_name_the_tensors_beyond_their_range()
+    public async Task A_large_hospital_counts_with_all_its_patients([Values(32, 64)] int ringBits)
+    {
+        var federation = new Federation([300, 700, 99_000], ringBits: ringBits);
+
+        await federation.RunAsync((hospital, weights) => weights[Weight] = hospital == 2 ? 1 : 0);
+
+        Assert.That(federation[Weight], Is.EqualTo(0.99).Within(1e-6));
+    }
+
+    [Test]
+    public async Task A_warning_names_the_tensors_beyond_their_range()
     {
         var federation = new Federation(Algorithm.FedAvg);
 
-        await federation.RunAsync((hospital, weights) =>
-        {
-            weights[Variance] = 1e12f;
-            weights[Temperature] = hospital == 1 ? 100 : 1;
-            return 1;
-        });
+        await federation.RunAsync((hospital, weights) => weights[Temperature] = hospital == 1 ? 100 : 1);
 
-        var warnings = federation.ListWarnings().ToDictionary(fault => fault.Number, fault => $"{fault}");
-        Assert.That(warnings[JobFaults.UpdatesShortened], Does.Contain("Beyond the range: 'temperature'."));
-        Assert.That(warnings[TrainingFaults.StatisticsBeyondRange], Does.Contain(": 'bn.running_var'."));
-        Assert.That(warnings.Values, Has.None.Contain("learning-rate"));
-        Assert.That(federation[Variance], Is.EqualTo(1e9).Within(64));
+        var warning = federation.ListWarnings().Single();
+        Assert.That(warning.Number, Is.EqualTo(JobFaults.UpdatesShortened));
+        Assert.That($"{warning}", Does.Contain("Beyond the range: 'temperature'.").And.Not.Contain("learning-rate"));
+    }
+
+    [Test]
+    public async Task A_statistic_beyond_its_range_stops_the_job()
+    {
+        var federation = new Federation(Algorithm.FedAvg);
+        var rounds = TrainKind.CreateRounds(federation.Plan with { Evaluation = new() { ByHospitals = false } });
+        var start = AnalysisState.Empty with { Weights = federation.Model };
+
+        var sum = await federation.RunAsync((_, weights) => weights[Variance] = 1e12f);
+
+        var fault = Assert.Throws<FaultException>(() => rounds.Update(start, new DecryptedSum(sum)))!.Faults.Single();
+        Assert.That(fault.Number, Is.EqualTo(TrainingFaults.StatisticsBeyondRange));
+        Assert.That(fault.What, Does.Contain(": 'bn.running_var'."));
     }
 
     [TestCase(double.NaN, double.NaN, double.NaN)]

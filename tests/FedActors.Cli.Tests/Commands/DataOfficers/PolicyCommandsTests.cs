@@ -169,7 +169,7 @@ public sealed class PolicyCommandsTests
     [TestCase("", "would take part", ExitCode.Done)]
     [TestCase("minimum-patients = 100", "no number of patients (job.patients)", ExitCode.Refused)]
     [TestCase("algorithms = [fedavg]", "sum, in the job's sums of counts", ExitCode.Refused)]
-    [TestCase("nominal-patients = 5000", "weight-cap 4096", ExitCode.Refused)]
+    [TestCase("nominal-patients = 5000", "would take part", ExitCode.Done)]
     [TestCase("maximum-rounds = 5", "FA-6015", ExitCode.Refused)]
     public async Task A_job_that_leaves_its_inputs_open_gets_the_answer_of_the_node(
         string rule, string says, ExitCode expected)
