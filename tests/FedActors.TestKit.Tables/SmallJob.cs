@@ -20,7 +20,8 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
     public JobStart Start { get; init; } = JobStart.None;
 
     /// <summary>The job as it is signed and sent.</summary>
-    public CompiledJob Compile() => new JobContext(Terms, Settings.WithOwn(Train)) { Start = Start }.Compile();
+    public CompiledJob Compile() =>
+        new JobContext(Terms, Settings.WithOwn(WithoutIndicators())) { Start = Start }.Compile();
 
     /// <param name="analyses">Null for <see cref="TestPlans.OnlyTraining"/>.</param>
     public AnalysisRun Open(AnalysisFactory? analyses = null) =>
@@ -100,4 +101,16 @@ public sealed record SmallJob(JobTerms Terms, JobSettings Settings, TrainSetting
             Model = new ModelSettings { Kind = ModelKind.Script, Run = $"{name}.py", Tensors = tensors },
         },
     };
+
+    // The tables of TestPlans have only the columns x0, x1 and so on. With noise, a list of inputs would add their
+    // missing-value indicators, but a formula does not.
+    private TrainSettings WithoutIndicators()
+    {
+        var isBuiltIn = Train.Model.Kind is not (ModelKind.Script or ModelKind.Torch);
+        var isMadeUp = Train.Inputs is ["x0", ..] && Train.Inputs.All(input => input.StartsWith('x'));
+        var hasPlainTarget = Train.Target == new TargetSettings { Column = "y" };
+        if (!Settings.Privacy.HasNoise || !isBuiltIn || !isMadeUp || !hasPlainTarget)
+            return Train;
+        return Train with { Formula = $"y ~ {string.Join(" + ", Train.Inputs)}", Inputs = [], Target = new() };
+    }
 }

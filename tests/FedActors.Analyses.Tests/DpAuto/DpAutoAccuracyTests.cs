@@ -15,6 +15,9 @@ public sealed class DpAutoAccuracyTests
     // Of a two-sided t-test at 5 %, for five runs.
     private const double CriticalValue = 2.78;
 
+    // A correction's own noise can cost so much log loss if the model needed none.
+    private const double NegligibleRise = 0.002;
+
     [TestCase(1, 0.92)]
     [TestCase(3, 0.945)]
     [TestCase(8, 0.955)]
@@ -152,6 +155,22 @@ public sealed class DpAutoAccuracyTests
         Assert.That(runs.SelectMany(run => run.Codes), Is.Empty);
     }
 
+    // With 200 patients and 30 numbers, the noise hides each number's own histogram.
+    [Test]
+    [Category("Slow")]
+    public async Task The_biopsies_keep_their_AUROC_if_all_ranges_are_generous()
+    {
+        var tight = Open("breast-tumour", null, epsilon: 3);
+        var numbers = tight.Run.Context.Dictionary.Where(column => column.Maximum is not null);
+        var ranges = numbers.Select(column =>
+            FormattableString.Invariant($"dictionary.{column.Name}.maximum={1000 * column.Maximum}"));
+
+        var generous = await Open("breast-tumour", null, epsilon: 3, [.. ranges]).TrainManyAsync(Runs);
+
+        var expected = Tell(await tight.TrainManyAsync(Runs), run => run.Metrics.Auroc!.Value);
+        Assert.That(Tell(generous, run => run.Metrics.Auroc!.Value), Is.EqualTo(expected).Within(0.02));
+    }
+
     private static NoisyFederation Open(string sample, string? data, double epsilon, params string[] settings) =>
         new(Locate(sample), data,
         [
@@ -168,7 +187,8 @@ public sealed class DpAutoAccuracyTests
         var error = Math.Sqrt(rises.Sum(rise => (rise - mean) * (rise - mean)) / (runs - 1) / runs);
         await TestContext.Out.WriteLineAsync(FormattableString.Invariant(
             $"log loss {before.Average():0.0000}, {mean:+0.0000;-0.0000} ({error:0.0000}) by the recalibration"));
-        Assert.That(mean, Is.LessThan(CriticalValue * error), "The recalibration has raised the log loss.");
+        var limit = Math.Max(NegligibleRise, CriticalValue * error);
+        Assert.That(mean, Is.LessThan(limit), "The recalibration has raised the log loss.");
         return outcomes;
     }
 

@@ -85,7 +85,7 @@ public sealed class CheckedPlanTests
         var plan = TrainKind.Bind(run.Context);
         var invited = run.Context.Participation.CountInvited(hospitals);
         var code = TrainingEncoding.Choose(plan, invited);
-        code.Encode(Enumerable.Repeat(code.Range, code.Values).ToArray(), code.WeightCap, new byte[code.Bytes]);
+        code.Encode(Enumerable.Repeat(code.Range, code.Values).ToArray(), code.FullWeight, new byte[code.Bytes]);
         var training = AnalysisRun.Open(run.Compiled, TestPlans.OnlyTraining);
         var first = training.PlanRound(training.Start(GlobalModel.None), MadeUpStudy.NameHospitals(invited));
         Assert.That(first.Overflows(), Is.False);
