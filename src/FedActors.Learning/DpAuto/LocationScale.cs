@@ -86,7 +86,7 @@ internal sealed record LocationScale(
 
     /// <summary>Multiplies each centred column for a layer of neurons. A typical column then has the deviation 0.6.
     /// </summary>
-    public double[] FindLayerGains()
+    public ImmutableArray<double> FindLayerGains()
     {
         var factor = 0.6 * Math.Sqrt(UsedColumns) / Radius;
         return [.. Gains.Select(gain => factor * gain)];

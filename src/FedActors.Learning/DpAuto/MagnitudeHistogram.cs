@@ -31,6 +31,12 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
     // Noise alone gives a pair of bins so many standard deviations in about 1 of 1,000 jobs.
     private const double CriticalValue = 4;
 
+    // A hint needs less, because another sum checks it.
+    private const double HintValue = 3;
+
+    // Few values of a column that fills its declared range lie in so many lowest pairs.
+    private const int LowPairs = Bins - 5;
+
     // The logarithms of the prior odds of a size, against the largest common one.
     private const double CommonSizeOdds = -3;
     private const double RareSizeOdds = -10;
@@ -62,9 +68,19 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
         var largest = isBounded ? Bins - 3 : peaks.LastOrDefault(MiddleBin);
         var odds = new double[Bins - 1];
         Array.Fill(odds, RareSizeOdds);
-        peaks.ForEach(pair => odds[pair] = CommonSizeOdds);
+        foreach (var pair in isBounded ? peaks.Union(ListLowPairs(counts, noise)) : peaks)
+            odds[pair] = CommonSizeOdds;
         odds[largest] = 0;
         return [.. counts.Chunk(Bins).Select(column => FindSize(column, noise, odds))];
+    }
+
+    /// <summary>The pairs of bins far below the end of a declared range that seem to hold values.</summary>
+    /// <inheritdoc cref="FindTypicalSize"/>
+    public static IEnumerable<int> ListLowPairs(double[] counts, double noise)
+    {
+        var pooled = Pool(counts);
+        var min = HintValue * PoolNoise(counts, noise);
+        return Enumerable.Range(0, LowPairs).Where(pair => CountPair(pooled, pair) > min);
     }
 
     public void Write(PatientRows patient, Span<double> vector)
@@ -105,7 +121,7 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
     private static List<int> ListPeaks(double[] counts, double noise)
     {
         var pooled = Pool(counts);
-        var min = CriticalValue * noise * Math.Sqrt(2.0 * counts.Length / Bins);
+        var min = CriticalValue * PoolNoise(counts, noise);
         return [.. Enumerable.Range(0, Bins - 1).Where(pair => CountPair(pooled, pair) > min && IsHighest(pair))];
 
         bool IsHighest(int pair) =>
@@ -119,6 +135,9 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
             pooled[index % Bins] += count;
         return pooled;
     }
+
+    // The standard deviation of a pair of bins, added over all columns.
+    private static double PoolNoise(double[] counts, double noise) => noise * Math.Sqrt(2.0 * counts.Length / Bins);
 
     private static double CountPair(double[] counts, int lower) =>
         lower is >= 0 and < Bins - 1 ? counts[lower] + counts[lower + 1] : 0;

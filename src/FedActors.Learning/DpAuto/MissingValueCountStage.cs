@@ -99,8 +99,9 @@ internal sealed class MissingValueCountStage(TrainingPlan plan) : IAnalysis
         var unmarked = Inputs.Where(input => HasMissingValues(state, input) && Unmarked.Contains(input));
         if (unmarked.Select(input => $"'{input.Value.Column!.Name}'").ToList() is not [_, ..] names)
             return "Additional inputs indicate the missing values, so the model learns what they mean.";
+        var remedy = plan.Model.IsNetwork ? "Add a variable with is.na() to the inputs." : "Train without start-from.";
         return $"The model has no missing-value indicator for {TruncatedList.Of(names)}, so a missing number counts as "
-            + "the noisy mean, and a missing category as the reference. Add a variable with is.na() to the inputs.";
+            + $"the noisy mean, and a missing category as the reference. {remedy}";
     }
 
     // The first half gives the shares. In a wide table the noise would hide them, so the second half stresses the few

@@ -2,6 +2,7 @@
 //      Adam sees a perceptron whose inputs are centred and scaled, and so is a numeric target.
 //      The weights stay those of the dictionary's scales. The two differ by a linear map of the first and last layer.
 
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
@@ -16,13 +17,12 @@ namespace FedActors.Learning.DpAuto;
 internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState state)
 {
     private readonly LocationScale _inputs = state.Find<InputLocationScales>()!.Inputs;
+    private readonly ImmutableArray<double> _gains = state.Find<InputLocationScales>()!.Inputs.FindLayerGains();
     private readonly double _targetSpread = state.Find<TargetScale>()?.Spread ?? 1;
 
     // Of the first layer. Each input has a row of so many weights, and the biases are one more row.
     private readonly int _neurons = layout.Tensors[1].Length;
     private readonly Range _lastLayer = layout.Tensors[^2].Offset..;
-
-    private double[] Gains { get; } = state.Find<InputLocationScales>()!.Inputs.FindLayerGains();
 
     private int Features => _inputs.Centre.Length;
 
@@ -39,7 +39,7 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
         for (var input = 0; input < Features; input++)
         {
             var row = GetRow(vector, input);
-            TensorPrimitives.Multiply(row, correction * Gains[input], row);
+            TensorPrimitives.Multiply(row, correction * _gains[input], row);
             TensorPrimitives.MultiplyAdd(row, -_inputs.Centre[input], biases, biases);
         }
         TensorPrimitives.Multiply(vector[_lastLayer], _targetSpread, vector[_lastLayer]);
@@ -52,7 +52,7 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
         {
             var row = GetRow(gradient, input);
             TensorPrimitives.MultiplyAdd(biases, -_inputs.Centre[input], row, row);
-            TensorPrimitives.Multiply(row, Gains[input], row);
+            TensorPrimitives.Multiply(row, _gains[input], row);
         }
         TensorPrimitives.Multiply(gradient[_lastLayer], _targetSpread, gradient[_lastLayer]);
     }

@@ -2,10 +2,13 @@
 //      A number is scaled by its declared range, so one that fills a tiny part of it would drown in the noise. One
 //      noisy histogram finds how far each number lies from 0, or from the end of its range that is nearest to 0. The
 //      model then scales it as if the dictionary had declared a range of that size.
+//  Repeats:  with few patients for many numbers, one sum shows that some ranges are generous, but not which. Only then
+//            do further sums add to the histogram.
 //  Values:   those beyond the narrower range are used as they are. No sum relies on a range for its privacy.
 
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Evaluation;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Tables.Designs;
@@ -23,11 +26,17 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
     private const double GenerousReach = 10;
     private const double NarrowReach = 3;
 
+    // A number's own counts are clear if their noise is below this share of the patients.
+    private const double ClearPrecision = 0.08;
+
     public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(
-        "a histogram of each number's magnitude, with differential privacy", rounds: 1,
+        "a histogram of each number's magnitude, with differential privacy", MaxSums,
         Count == 0 ? 0 : plan.Budget.ToParts(MagnitudeHistogram.Allocation.LargestShare));
 
     public MaxVectorLengths MaxVectorLengths => new(MagnitudeHistogram.Bins * Count);
+
+    // A numeric target may need that share of the budget for its own centre and scale.
+    private int MaxSums => InputScalingStage.HasNumericTarget(plan.Model) ? 1 : 4;
 
     private ModelDesign Design => plan.Model.Design;
 
@@ -49,7 +58,7 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
 
     public Step? NextStep(AnalysisState state)
     {
-        if (state.Sums > 0 || Count == 0)
+        if (Count == 0 || state.Sums > 0 && state.Find<UnclearCounts>()?.Sums != state.Sums)
             return null;
         var histogram = new MagnitudeHistogram([.. ListColumns()]);
         var question = plan.CreateQuestion(state, histogram.Length, () => histogram);
@@ -58,8 +67,15 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
-        double[] counts = [.. sum.Totals.Take(MagnitudeHistogram.Bins * Count)];
-        var sizes = MagnitudeHistogram.FindSizes(counts, sum.Noise, isBounded: true);
+        var earlier = state.Find<UnclearCounts>() ?? new(new double[MagnitudeHistogram.Bins * Count], 0, 0);
+        double[] counts = [.. earlier.Counts.Zip(sum.Totals, (before, now) => before + now)];
+        var noise = Math.Sqrt(earlier.Noise * earlier.Noise + sum.Noise * sum.Noise);
+        var sums = state.Sums + 1;
+        var isClear = noise * Math.Sqrt(Count) <= ClearPrecision * sums * state.Find<NoisyCounts>()!.Patients;
+        if (sums < MaxSums && !isClear && MagnitudeHistogram.ListLowPairs(counts, noise).Any())
+            return state.With(new UnclearCounts(counts, noise, sums));
+
+        var sizes = MagnitudeHistogram.FindSizes(counts, noise, isBounded: true);
         if (InputScalingStage.HasNumericTarget(plan.Model))
             state = state.With(Narrow(Target, sizes[^1]));
         var features = Design.Features.ToBuilder();
@@ -104,6 +120,10 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
         var (_, centre, scale) = plan.Model.IsProbe ? Target : new Feature("");
         yield return new MeasuredColumn(Term: null, centre + scale * FindOrigin(Target), scale * FindUnit(Target));
     }
+
+    /// <param name="Counts">The totals of so many <paramref name="Sums"/>.</param>
+    [StatePart("magnitudes")]
+    private sealed record UnclearCounts(double[] Counts, double Noise, int Sums);
 }
 
 /// <summary>A part of a declared range. The state has that of a numeric target.</summary>

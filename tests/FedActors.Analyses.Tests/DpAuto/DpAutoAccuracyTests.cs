@@ -161,11 +161,15 @@ public sealed class DpAutoAccuracyTests
     public async Task The_biopsies_keep_their_AUROC_if_all_ranges_are_generous()
     {
         var tight = Open("breast-tumour", null, epsilon: 3);
-        var numbers = tight.Run.Context.Dictionary.Where(column => column.Maximum is not null);
-        var ranges = numbers.Select(column =>
-            FormattableString.Invariant($"dictionary.{column.Name}.maximum={1000 * column.Maximum}"));
+        var declared = File.ReadAllText(Path.Combine(Checkout.Root, "samples", "breast-tumour", "dictionary.conf"));
+        var ranges = tight.Run.Context.Dictionary.Where(column => column.Maximum is not null)
+            .Select(column => $"dictionary.\"{column.Name}\".maximum = 100000");
+        var file = Path.GetTempFileName();
+        File.WriteAllLines(file, [declared, .. ranges]);
+        var federation = Open("breast-tumour", null, epsilon: 3, $"dictionary=\"{file}\"");
+        File.Delete(file);
 
-        var generous = await Open("breast-tumour", null, epsilon: 3, [.. ranges]).TrainManyAsync(Runs);
+        var generous = await federation.TrainManyAsync(Runs);
 
         var expected = Tell(await tight.TrainManyAsync(Runs), run => run.Metrics.Auroc!.Value);
         Assert.That(Tell(generous, run => run.Metrics.Auroc!.Value), Is.EqualTo(expected).Within(0.02));
