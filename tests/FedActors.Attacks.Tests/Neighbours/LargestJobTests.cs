@@ -9,7 +9,7 @@ namespace FedActors.Attacks.Tests.Neighbours;
 public sealed class LargestJobTests
 {
     [TestCase("wide", 975, 980)]
-    [TestCase("many neurons", 43_000, 44_000)]
+    [TestCase("many neurons", 41_000, 42_000)]
     [TestCase("formula", 14, 16)]
     public async Task The_largest_jobs_work_equally_for_a_selected_patient_and_larger_ones_are_refused(
         string kind, int largest, int beyond)
