@@ -4,11 +4,9 @@ using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
-using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Rounds;
 

@@ -2,8 +2,6 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
-using FedActors.Protocol.SecureSum;
-using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Rounds;
 
