@@ -2,6 +2,7 @@
 //      Adam sees a perceptron whose inputs are centred and scaled, and so is a numeric target.
 //      The weights stay those of the dictionary's scales. The two differ by a linear map of the first and last layer.
 
+using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
@@ -16,6 +17,7 @@ namespace FedActors.Learning.DpAuto;
 internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState state)
 {
     private readonly LocationScale _inputs = state.Find<InputLocationScales>()!.Inputs;
+    private readonly ImmutableArray<double> _gains = state.Find<InputLocationScales>()!.Inputs.FindLayerGains();
     private readonly double _targetSpread = state.Find<TargetScale>()?.Spread ?? 1;
 
     // Of the first layer. Each input has a row of so many weights, and the biases are one more row.
@@ -32,10 +34,12 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
     public void MapBack(Span<double> vector)
     {
         var biases = GetRow(vector, Features);
+        // The first weights and the learning rate suit a neuron with all inputs, but unused ones add nothing to it.
+        var correction = Math.Sqrt((double)Features / _inputs.UsedColumns);
         for (var input = 0; input < Features; input++)
         {
             var row = GetRow(vector, input);
-            TensorPrimitives.Multiply(row, _inputs.FindLayerGain(input), row);
+            TensorPrimitives.Multiply(row, correction * _gains[input], row);
             TensorPrimitives.MultiplyAdd(row, -_inputs.Centre[input], biases, biases);
         }
         TensorPrimitives.Multiply(vector[_lastLayer], _targetSpread, vector[_lastLayer]);
@@ -48,7 +52,7 @@ internal sealed class PerceptronPreconditioner(ModelLayout layout, AnalysisState
         {
             var row = GetRow(gradient, input);
             TensorPrimitives.MultiplyAdd(biases, -_inputs.Centre[input], row, row);
-            TensorPrimitives.Multiply(row, _inputs.FindLayerGain(input), row);
+            TensorPrimitives.Multiply(row, _gains[input], row);
         }
         TensorPrimitives.Multiply(gradient[_lastLayer], _targetSpread, gradient[_lastLayer]);
     }

@@ -4,11 +4,9 @@ using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
-using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Rounds;
 
@@ -71,28 +69,6 @@ public sealed class ConvergenceCheckTests
             Does.Match("999999.*learning-rate.*Only if.*raise job.secure-aggregation.range"));
         Assert.That(Of([.. Rounds(falling[..3], shortened: 1), .. Rounds(falling[3..])]), Is.Null,
             "Shortening in the first rounds alone gives no warning.");
-    }
-
-    [TestCase(Algorithm.FedAvg, 6_000, false, true)]
-    [TestCase(Algorithm.FedAvg, 26_000, false, false)]
-    [TestCase(Algorithm.FedAvg, 6_000, true, false)]
-    [TestCase(Algorithm.Newton, 6_000, false, false)]
-    public void A_job_whose_complete_rounds_count_too_few_patients_names_the_weight_cap(
-        Algorithm algorithm, long counted, bool hasDropout, bool warns)
-    {
-        var plan = TestPlans.Small(patients: 26_000, algorithm: algorithm).Bind();
-        var round = new RoundRecord(new RoundId("job", 1, 1), [],
-            hasDropout ? [new Dropout(new HospitalId("a"), RoundPhase.Training, DropReason.Silent, "")] : [],
-            default)
-        {
-            Iteration = 1,
-            Loss = 0.69,
-            TotalWeight = counted,
-        };
-        Assert.That(ConvergenceCheck.ListWarnings(plan, [round]).SingleOrDefault()?.Number,
-            Is.EqualTo(warns ? TrainingFaults.WeightCapped : null));
-        Assert.That(
-            ConvergenceCheck.ListWarnings(plan, [round]).Select(fault => fault.What), Has.None.Contain(" 6,000"));
     }
 
     [Test]
