@@ -32,8 +32,11 @@ internal sealed record Shift(double Pooled, double PooledError, double Within, d
     /// <param name="isExposure">Whether the job asks about this term, and does not merely adjust for it.</param>
     public bool ChangesConclusion(bool isExposure)
     {
-        var minErrors = ChangesFinding ? 1 : 2;
-        return Errors > minErrors && Share > (isExposure ? ShareOfExposure : ShareOfCovariate);
+        if (isExposure)
+            return Errors > (ChangesFinding ? 1 : 2) && Share > ShareOfExposure;
+        // Strata make every odds ratio more extreme. That alone is no other conclusion about a covariate.
+        var isWeaker = Math.Abs(Within) < Math.Abs(Pooled);
+        return (ChangesFinding || isWeaker) && Errors > 2 && Share > ShareOfCovariate;
     }
 
     // The sign of an interval that excludes 0, and otherwise 0.
