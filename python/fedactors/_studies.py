@@ -203,7 +203,8 @@ class Analyses(ABC):
 
         :param model: A result, the job's whole section ``model``, or your own trained ``torch.nn.Module``.
         :param target: The true outcome, for a module or a score.
-        :param inputs: A module's inputs, as in ``train``. It receives table columns unscaled.
+        :param inputs: A module's inputs, as in ``train``. It receives table columns unscaled, which you confirm with
+            ``unscaled_inputs=True`` if one is a number.
         :param prediction: The column with the score, if you give no model.
         :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
         :param epsilon: The privacy budget. Without it, the job has no differential privacy.

@@ -218,7 +218,6 @@ class TrainingTests(SimulationCase):
         self.assertTrue(net.training and all(weight.requires_grad for weight in net.parameters()))
         loss = F.binary_cross_entropy_with_logits(net.eval()(images)[:, 0], torch.tensor(frame.sick).float())
         assert_allclose(classified.metrics["logLoss"], loss.item(), rtol=1e-4)
-        self.assertNotIn("FA-4158", str(classified.warnings))
         self.assertEqual(segmented.metrics["dice"], 1)
 
     def test_an_own_module_receives_complete_rows_unscaled_and_predicts_in_the_targets_unit_and_order(self):
@@ -234,12 +233,14 @@ class TrainingTests(SimulationCase):
         classifier.weight.data /= 20
         inputs = ["age", "sex", "old"]
 
-        costs = study.validate(regression, target="cost", inputs=inputs)
-        stages = study.validate(classifier, target={"column": "stage", "classes": ["c", "a", "b"]}, inputs=inputs)
+        with self.assertRaisesRegex(fa.JobError, "FA-4158"):
+            study.validate(regression, target="cost", inputs=inputs)
+        keys = {"inputs": inputs, "unscaled_inputs": True}
+        costs = study.validate(regression, target="cost", **keys)
+        stages = study.validate(classifier, target={"column": "stage", "classes": ["c", "a", "b"]}, **keys)
 
         error = F.mse_loss(regression(terms)[:, 0], torch.tensor(frame.cost).float())
         assert_allclose(costs.metrics["rmse"], error.sqrt().item(), rtol=1e-3)
-        self.assertIn("FA-4158", str(costs.warnings))
         loss = F.cross_entropy(classifier(terms), torch.tensor((rows // 5 + 1) % 3))
         assert_allclose(stages.metrics["logLoss"], loss.item(), rtol=1e-4)
         self.assertIn("classes c, a, b", stages.methods)

@@ -27,11 +27,12 @@ public static class NetworkFaults
     /// use a smaller network.</remedy>
     public static readonly FaultNumber RunnerFailed = new(4153, ExitCode.Failed);
 
-    /// <summary>The job validated your own network on unscaled tabular inputs. If the network was trained on scaled
-    /// inputs, the figures in this result are wrong.</summary>
+    /// <summary>The job was refused because your own network would receive the table's numbers unscaled. If it was
+    /// trained on scaled inputs, all figures would be wrong.</summary>
     /// <remedy>If FedActors trained the network, validate that training job's result instead, because it includes the
-    /// centres and scales. Otherwise, apply your scaling as the first step of the module.</remedy>
-    public static readonly FaultNumber InputsUnscaled = new(4158, ExitCode.Done);
+    /// centres and scales. Otherwise, apply any scaling as the first step of the module, and set
+    /// <c>job.unscaled-inputs = on</c>.</remedy>
+    public static readonly FaultNumber InputsUnscaled = new(4158, ExitCode.BadInput);
 
     /// <summary>The job stopped before training, because more than 1% of the patients lack a category or a boolean that
     /// is an input of its network. A network's terms are fixed, so it has no indicator for these patients, and would

@@ -53,6 +53,11 @@ public sealed record ValidateSettings
     [Caption("Outcome classes")]
     public ImmutableArray<string>? Classes { get; init; }
 
+    [Setting("For your own network: confirms that it takes the table's numbers as they are, without centring or "
+        + "scaling. Such a network needs this key if it has a numeric input.")]
+    [Caption("Network takes unscaled numbers")]
+    public bool UnscaledInputs { get; init; }
+
     public FinishedModelSettings Model { get; init; } = new();
 
     public ValidationGoal Evaluation { get; init; } = new();

@@ -156,9 +156,7 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
     private JobResult ExplainExternalNetwork(JobResult result)
     {
         if (_job.Model.Network!.Terms is { IsEmpty: false } terms)
-            result = result.Warn(NetworkFaults.InputsUnscaled,
-                $"The network received {TruncatedList.Of(terms)} unscaled. If FedActors trained it, validate that "
-                + "result instead. If you trained it on scaled inputs, scale them inside the module.");
+            result = result.Explain($"The network received {TruncatedList.Of(terms)} unscaled.");
         var classes = Outcome == OutcomeKind.Class
             ? $" Its outputs were read as the classes {TruncatedList.Of(Target.Classes)}, in this order."
             : "";
@@ -214,6 +212,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         SettingFault.ThrowIfAny(ModelRules.FindFaults(_job));
         if (_job.Model.IsNetwork)
             NetworkInputs.RequireCompatible(_job.Model, _dictionary);
+        if (_isExternalNetwork && !settings.UnscaledInputs)
+            RequireNoNumbers();
         if (settings.Prediction is not null)
             throw SettingFault.Forbid("prediction", "the model predicts");
         var predicted = _job.Model.Network?.Mask?.Column ?? Target.Name;
@@ -222,6 +222,19 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
         if (_job.ListMetrics().IsEmpty)
             throw SettingFault.Refuse(InputFaults.MissingKey, "evaluation.metrics", "The model has no target.",
                 "Declare the metrics that its script sends, as in the job that trained it.");
+    }
+
+    // Only the researcher knows whether their network expects scaled numbers. Indicators are never scaled.
+    private void RequireNoNumbers()
+    {
+        var numbers = _design.Matrix.Design.Columns.Where(column => !column.IsIndicator).Select(column => column.Name);
+        if (_design.Inputs.IsEmpty || numbers.ToList() is not [_, ..] names)
+            return;
+        throw SettingFault.Refuse(NetworkFaults.InputsUnscaled, "unscaled-inputs",
+            $"The network would receive {TruncatedList.Of(names)} unscaled, which is wrong if it was trained on scaled "
+            + "inputs.",
+            "If FedActors trained it, validate that result instead. Otherwise, apply any scaling inside the module, "
+            + "and set unscaled-inputs = on (unscaled_inputs=True in Python).");
     }
 
     // The dictionary must declare each column with the type and unit that it had in training.

@@ -31,7 +31,7 @@ internal sealed class FuzzCoverage
         "regression: patients-per-coefficient", "regression: propensity", "regression: mice",
         "survival: rmean",
         "validate: thresholds", "validate: evaluation.minimum-patients",
-        "validate: evaluation.metrics",
+        "validate: evaluation.metrics", "validate: unscaled-inputs",
     ];
 
     private static readonly string[] Steps =
