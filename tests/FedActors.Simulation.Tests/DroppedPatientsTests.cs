@@ -1,4 +1,5 @@
 using FedActors.Core.Results;
+using FedActors.Protocol.Faults;
 
 namespace FedActors.Simulation.Tests;
 
@@ -24,6 +25,35 @@ public sealed class DroppedPatientsTests
 
         Assert.That(result.Patients!.Dropped, Is.EqualTo(500).Within(25));
         Assert.That(result.Warnings.Select(warning => warning.Code), Does.Contain("FA-4140"));
+    }
+
+    // A patient of the dataset has three rows here.
+    [TestCase($"{Regression}\"ill ~ nodes\"")]
+    [TestCase("analysis = describe, inputs = [nodes], privacy.epsilon = 2")]
+    [TestCase("analysis = survival, formula = \"Surv(nodes, ill) ~ 1\", times = [2], privacy.epsilon = 2")]
+    [TestCase("analysis = validate, target = ill, prediction = \"nodes / 4\", privacy.epsilon = 2")]
+    public async Task A_job_that_would_drop_most_patients_stops_after_one_sum_and_its_advice_works(string keys)
+    {
+        var run = Open(keys, patient: "range % 999");
+        var sums = 0;
+        run.Observe = (_, _) => Task.FromResult(sums++);
+
+        var refusal = Assert.ThrowsAsync<FaultException>(() => run.RunAsync(seed: 1))!.Faults.Single();
+
+        Assert.That((refusal.Number, sums), Is.EqualTo((JobFaults.MostPatientsDropped, 1)));
+        var advised = await Open($"{keys}, privacy.rows-per-patient = 4", patient: "range % 999").RunAsync(seed: 1);
+        Assert.That(advised.Result.Patients!.Used, Is.EqualTo(999).Within(150));
+    }
+
+    [Test]
+    public void A_training_without_most_outcomes_stops_before_its_first_step()
+    {
+        var run = Open($"{Training}privacy.epsilon = 2, where = \"nodes == 0 | nodes == 1 & ill\"");
+
+        var refusal = Assert.ThrowsAsync<FaultException>(() => run.RunAsync(seed: 1))!.Faults.Single();
+
+        Assert.That(refusal.Number, Is.EqualTo(JobFaults.MostPatientsDropped));
+        Assert.That(run.TrainingUploads, Is.Empty);
     }
 
     [TestCase("pmin((-0 * nodes)^-1, nodes)")]
@@ -54,14 +84,14 @@ public sealed class DroppedPatientsTests
         return (await run.RunAsync(seed: 1)).Result;
     }
 
-    private static NoisyRun Open(string keys) => NoisyRun.Open($$""""
+    private static NoisyRun Open(string keys, string patient = "range") => NoisyRun.Open($$""""
         job {
           name = dropped, privacy { mode = patient-distributed, delta = 1e-6 }
           dictionary {
             nodes { type = number, minimum = 0, maximum = 3, step = 1 }
             ill.type = boolean, late.type = boolean, early.type = boolean
           }
-          data.query = """SELECT 'h' || (range % 3) AS hospital, range AS patient, range % 4 AS nodes,
+          data.query = """SELECT 'h' || (range % 3) AS hospital, {{patient}} AS patient, range % 4 AS nodes,
             range % 7 < 3 AS ill, if(nodes = 0, NULL, range % 5 < 2) AS late, range < 2000 AS early FROM range(3000)"""
           {{keys}}
         }

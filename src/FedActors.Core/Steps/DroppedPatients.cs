@@ -20,6 +20,23 @@ public static class DroppedPatients
     public static double Read(AnalysisState state, PatientSets sets) =>
         state.Find<Counts>()!.BySet.Single(count => count.Sets == sets).Patients;
 
+    /// <summary>Ends a job whose sums so far have clearly dropped more patients than they have used.</summary>
+    /// <param name="used">A noisy count from the same patients.</param>
+    /// <param name="noise">Its standard deviation.</param>
+    /// <exception cref="FaultException">FA-4142.</exception>
+    public static void RequireMostUsed(AnalysisState state, double used, double noise, PatientSets sets = PatientSets.All)
+    {
+        var dropped = state.Find<Counts>()!.BySet.Single(count => count.Sets == sets);
+        if (dropped.Patients - used <= CriticalValue * Math.Sqrt(dropped.MeasureTotalVariance() + noise * noise))
+            return;
+        var share = dropped.Patients / (dropped.Patients + Math.Max(0, used));
+        throw new FaultException(new Fault(JobFaults.MostPatientsDropped,
+            Invariant($"About {100 * share:0}% of the selected patients lack a value that the job needs, or have more ")
+            + "rows than it allows. The job stopped after its first count.", "job",
+            "If patients have several rows, set privacy.rows-per-patient, or select one row with where. Otherwise, "
+            + "leave out the column that most patients lack, or select those who have it: where = \"!is.na(COLUMN)\"."));
+    }
+
     internal static AnalysisState Add(AnalysisState state, RoundTask round, DecodedSum sum)
     {
         var next = Decode(round, sum);

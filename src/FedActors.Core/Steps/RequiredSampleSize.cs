@@ -14,6 +14,13 @@ public sealed record RequiredSampleSize(string Purpose, double Patients, double 
     /// <summary>Null if nobody knows the events.</summary>
     public long? GivenEvents { get; init; }
 
+    /// <summary>With so many patients, the noise is about as large as the sampling error. Null if there is no such
+    /// rule.</summary>
+    public double? EvenPatients { get; init; }
+
+    /// <summary>The expected width of an interval, as a multiple of the exact one; null if it is unknown.</summary>
+    public double? Widening => EvenPatients / GivenPatients is { } ratio and >= 0 and < 1e9 ? Math.Sqrt(1 + ratio) : null;
+
     /// <summary>Null if the patients are unknown.</summary>
     public bool? IsMet => GivenPatients is { } given ? given >= Patients && !(GivenEvents < Events) : null;
 

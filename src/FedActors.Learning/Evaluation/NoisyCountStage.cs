@@ -50,8 +50,10 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
         var unbiased = Cells.Sum(cell => sum.Totals[cell]);
+        var sets = HeldOutEvaluationDecision.ChooseTraining(plan, state);
         if (plan.Model.IsNetwork)
-            RequireFewLostRows(sum, DroppedPatients.Read(state, HeldOutEvaluationDecision.ChooseTraining(plan, state)));
+            RequireFewLostRows(sum, DroppedPatients.Read(state, sets));
+        DroppedPatients.RequireMostUsed(state, unbiased, sum.Noise * Math.Sqrt(Cells.Length), sets);
         var training = sum.Totals[CompleteOffset] + GetIfSignificant(MissingOffset) + GetIfSignificant(LostFilesOffset);
         return state.With(new NoisyCounts(training, sum.Noise, sum.Noise * Math.Sqrt(Parts), sum.Decoded.TotalWeight)
         {

@@ -96,6 +96,13 @@ public static class JobFaults
     /// <remedy>Use fewer or shorter expressions, or a smaller model.</remedy>
     public static readonly FaultNumber RowTooCostly = new(4141, ExitCode.BadInput);
 
+    /// <summary>Most of the selected patients can contribute nothing to this differentially private job, so its result
+    /// would not describe them. The job stops after its first count.</summary>
+    /// <remedy>If patients have several rows, set <c>privacy.rows-per-patient</c>, or select one row with <c>where</c>.
+    /// Otherwise, leave out the column that most patients lack, or select those who have it, as in
+    /// <c>where = "!is.na(crp)"</c>.</remedy>
+    public static readonly FaultNumber MostPatientsDropped = new(4142, ExitCode.BadInput);
+
     /// <summary>The job is missing something that a simulation would infer from its table: the dataset, the dictionary
     /// or the columns that match a pattern. This error also occurs if the job adds noise but no hospital provides a
     /// public patient count.</summary>

@@ -24,6 +24,9 @@ public sealed record SizedJob(AnalysisRun Run)
     /// <summary>Null unless the job is an analysis with differential privacy.</summary>
     public RequiredSampleSize? RequiredSampleSize { get; init; }
 
+    /// <summary>The job with its patients; null if it trains, or if its data are not there.</summary>
+    public OpenedJob? Opened { get; init; }
+
     /// <summary>Reads the job of the file that the options name.</summary>
     /// <exception cref="FaultException">The job or its data have faults.</exception>
     public static SizedJob Read(JobFile file, SimulationOptions options, CancellationToken cancellationToken)
@@ -67,9 +70,9 @@ public sealed record SizedJob(AnalysisRun Run)
         ];
         return new SizedJob(job.Run)
         {
-            Hospitals =
-            data.Length,
-            RequiredSampleSize = job.Run.ComputeRequiredSampleSize(data.Length, data)
+            Hospitals = data.Length,
+            RequiredSampleSize = job.Run.ComputeRequiredSampleSize(data.Length, data),
+            Opened = job,
         };
     }
 

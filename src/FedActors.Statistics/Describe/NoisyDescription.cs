@@ -73,7 +73,11 @@ internal sealed class NoisyDescription
             MaxCells = (long)(Groups + 1) * GroupLength,
         };
         const string Sums = "counts of patients for each value, and sums of each number and of its square, by group";
-        var counts = new RepeatedSum(_cohort, "count", Sums, _ => cells) { MaxVectorLengths = new(cells.Length) };
+        var counts = new RepeatedSum(_cohort, "count", Sums, _ => cells)
+        {
+            MaxVectorLengths = new(cells.Length),
+            CountPatients = totals => ReadGroups(totals).Select(all => (all.Patients, all.NoiseOfPatients)).First(),
+        };
         return new AnalysisSequence(_cohort, counts, new PublicationStage(limits, Publish));
     }
 

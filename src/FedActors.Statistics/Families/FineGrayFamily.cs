@@ -9,6 +9,7 @@ using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
@@ -22,6 +23,9 @@ internal sealed class FineGrayFamily : RegressionFamily
     public override string Name => "fine-gray";
 
     public override bool NeedsRobustErrors => true;
+
+    public override FaultException RefuseNoise() => NoiseFaults.RefuseUnproven("family", $"the family {Name}",
+        "For the hazard of one cause, write family = cox and Surv(days, status == 'CAUSE'), and remove etype.");
 
     public override ModelSpec Bind(Formula formula, FamilyKeys keys)
     {

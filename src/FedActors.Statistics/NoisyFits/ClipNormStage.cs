@@ -29,6 +29,9 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     // The limit is at least this multiple of the outer quantile.
     private const double MinTailFactor = 1.4;
 
+    // Of the Chernoff bound on a normal quantile.
+    private const double LightTailFactor = 0.85;
+
     // The score's noise may add this share to the variance, or the second one to spare an outcome's long tail.
     private const double ScoreNoise = 0.12, ScoreNoiseForLongTail = 4;
 
@@ -58,8 +61,12 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         // At this limit, the noise is as large as the sampling error.
         var even = deviation * Math.Sqrt(fit.Patients * DerivativeSum.Final.ScoreShare)
             / fit.Count.ComputeNoise(parts * FinalNewtonSteps.Steps);
-        var needed = Math.Max(ExtrapolateTail(fit, counts, clear[^1], sum.Noise), fit.MinScoreLimit);
-        needed = Math.Max(needed, Math.Min(CoverOutcome(fit), Math.Sqrt(ScoreNoiseForLongTail) * even));
+        var (inner, outer) = FindQuantiles(fit, counts, clear[^1], sum.Noise);
+
+        // An exponential tail loses three quarters of its patients between both quantiles. The limit goes as far again.
+        var needed = Math.Max(Math.Max(MinTailFactor * outer, 2 * outer - inner), fit.MinScoreLimit);
+        if (!HasLightTail(fit, outer / deviation, sum.Noise))
+            needed = Math.Max(needed, Math.Min(CoverOutcome(fit), Math.Sqrt(ScoreNoiseForLongTail) * even));
         return model.Write(state, fit.Progress with
         {
             Deviation = deviation,
@@ -86,9 +93,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         }
     }
 
-    // An exponential tail loses three quarters of its patients over the distance between both quantiles, so the limit
-    // goes that far again. Beyond the neighbour of the last clear bin, there is only noise.
-    private static double ExtrapolateTail(CurrentFit fit, double[] counts, int lastClear, double noise)
+    // Beyond the neighbour of the last clear bin, there is only noise.
+    private static (double Inner, double Outer) FindQuantiles(CurrentFit fit, double[] counts, int lastClear, double noise)
     {
         // The patients beyond the start of each bin. A few more keep each logarithm finite.
         var beyond = new double[Bins + 1];
@@ -96,9 +102,15 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         for (var bin = Math.Min(lastClear + 1, Bins - 1); bin >= 0; bin--)
             beyond[bin] = beyond[bin + 1] + Math.Max(0, counts[bin]);
 
-        var outer = ToScoreNorm(fit, FindQuantile(beyond, OuterPatients * noise));
-        var inner = ToScoreNorm(fit, FindQuantile(beyond, InnerPatients * noise));
-        return Math.Max(MinTailFactor * outer, 2 * outer - inner);
+        return (ToScoreNorm(fit, FindQuantile(beyond, InnerPatients * noise)),
+            ToScoreNorm(fit, FindQuantile(beyond, OuterPatients * noise)));
+    }
+
+    // Whether the outer quantile is no longer than with normal residuals. A lopsided range is then merely generous.
+    private static bool HasLightTail(CurrentFit fit, double outerInDeviations, double noise)
+    {
+        var ofNormal = 2 * PortableMath.Log(Math.Max(1, fit.Patients / (OuterPatients * noise)));
+        return outerInDeviations <= LightTailFactor * Math.Sqrt(ofNormal * fit.Weights.SquaredLength);
     }
 
     // The place with so many patients beyond it. Within a bin, their number falls exponentially.

@@ -53,6 +53,8 @@ internal sealed class ColumnScalingStage(NoisyColumns columns, INoisyFamily fami
     {
         var isFirst = state.Sums == 0;
         var counted = isFirst ? ReadCount(sum) : state.Find<ColumnLocationScales>()!.Count;
+        if (isFirst)
+            DroppedPatients.RequireMostUsed(state, counted.Patients, counted.Noise * Math.Sqrt(Counts));
         var weight = GetHistogramWeight(isFirst);
         var windows = ChooseWindows(state);
         ColumnScale[] scales = [.. _ranges.Select(_ => ColumnScale.OfIndicator)];

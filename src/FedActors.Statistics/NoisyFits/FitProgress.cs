@@ -33,6 +33,9 @@ internal sealed record FitProgress(double[] Point, SymmetricMatrix Shape)
 
     public bool IsWithinHospitals { get; init; }
 
+    /// <summary>Whether the warm-up of a pooled fit has found a term that varies only between hospitals.</summary>
+    public bool HasTermOfHospitals { get; init; }
+
     /// <summary>The mean of the hospitals' cells in the warm-up, for the <see cref="HospitalCheck"/>.</summary>
     public CellSums? HospitalEvidence { get; init; }
 

@@ -28,8 +28,7 @@ internal static class HospitalCheck
         var dispersion = fit.Progress.Deviation * fit.Progress.Deviation;
         var inverse = pooled.Invert(fit.Model.Free);
         var inverseWithin = pooled.Without(found).Invert(fit.Model.Free);
-        var slopes = fit.Model.Free.Skip(1).Select(parameter => fit.Coordinates.Axes[parameter]);
-        return slopes.Any(slope => !ComparesHospitals(pooled, inverse.Multiply(slope), found) && IsShifted(slope));
+        return ListSlopes(fit).Any(slope => !ComparesHospitals(pooled, inverse.Multiply(slope), found) && IsShifted(slope));
 
         bool IsShifted(double[] slope)
         {
@@ -48,6 +47,10 @@ internal static class HospitalCheck
         }
     }
 
+    /// <summary>Whether some slope <see cref="ComparesHospitals"/>.</summary>
+    public static bool HasTermOfHospitals(CurrentFit fit, NewtonSystem pooled, CellSums found) => ListSlopes(fit)
+        .Select(pooled.Invert(fit.Model.Free).Multiply).Any(influence => ComparesHospitals(pooled, influence, found));
+
     /// <summary>Whether an estimate rests almost entirely on differences between hospitals.</summary>
     /// <param name="influence">How the estimate follows the pooled score.</param>
     public static bool ComparesHospitals(NewtonSystem pooled, double[] influence, CellSums found)
@@ -60,4 +63,7 @@ internal static class HospitalCheck
         var whole = pooled.Measured.Multiply(influence, influence);
         return parts.Dot(inverseWeights) > Math.Max(MinShareBetween * whole, 2 * MinSignalToNoise * byChance);
     }
+
+    private static IEnumerable<double[]> ListSlopes(CurrentFit fit) =>
+        fit.Model.Free.Skip(1).Select(parameter => fit.Coordinates.Axes[parameter]);
 }

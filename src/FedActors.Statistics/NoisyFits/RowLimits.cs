@@ -22,6 +22,12 @@ internal sealed record RowLimits(
     private const double InformationRoom = 3.5, MeatRoom = 9, CrossRoom = 5;
     private const double WeightRoom = 7, ResidualRoom = 5, DriftRoom = 5;
 
+    // A score limit far above the usual residuals moves the point so much that they grow.
+    private const double MaxScoreRoom = 10;
+
+    // A piecewise-exponential model reports its levels, so they get less noise.
+    private const double ReportedLevelPrecision = 3;
+
     // As a multiple of the needed limit.
     private const double AmpleRoom = 5;
 
@@ -38,7 +44,8 @@ internal sealed record RowLimits(
         var heavy = fit.HeavyWeight;
 
         // Weights raise the deviation, and a heavy patient's residual lies above it by as much again.
-        var residual = fit.Progress.Deviation * Math.Sqrt(heavy);
+        var residual = Math.Max(fit.Progress.Deviation * Math.Sqrt(heavy), score / (MaxScoreRoom * Math.Sqrt(size)));
+        var levelPrecision = fit.Model.Family is NoisyHazards { EndsFollowUp: true } ? ReportedLevelPrecision : 1;
         var information = InformationRoom * size * heavy;
         var room = Widen(1, phase.InformationNoise * fit.Patients / (noise * information * Math.Sqrt(2 * size)));
         var cross = Math.Sqrt(room * size * fit.Progress.Correction.Length) * CrossRoom * residual;
@@ -52,7 +59,7 @@ internal sealed record RowLimits(
             var root = Math.Sqrt(fit.Variance);
             return new CellScales(
                 Widen(WeightRoom * heavy * fit.Variance, 2 * affordable),
-                Widen(ResidualRoom * residual * root, fit.Progress.Deviation * affordable),
+                Widen(ResidualRoom * residual * root, fit.Progress.Deviation * affordable / levelPrecision),
                 Widen(DriftRoom * heavy * root * Math.Sqrt(size), affordable / root));
         }
     }

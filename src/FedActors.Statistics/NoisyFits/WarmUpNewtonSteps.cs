@@ -135,6 +135,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         return progress with
         {
             HospitalEvidence = evidence,
+            HasTermOfHospitals = HospitalCheck.HasTermOfHospitals(fit, system, evidence),
             IsWithinHospitals = earlierSums >= 0 && HospitalCheck.IsConfounded(fit, system, evidence),
         };
     }

@@ -44,6 +44,10 @@ public sealed class RepeatedSum(Func<AnalysisLimits> limits, Func<AnalysisState,
     /// <summary>The longest plan; 0 if it is shorter than <see cref="MaxVectorLengths.Min"/>.</summary>
     public MaxVectorLengths MaxVectorLengths { get; init; }
 
+    /// <summary>Reads the number of used patients and its noise from the first sum, if that is the job's first. The job
+    /// then ends if it has dropped most patients.</summary>
+    public Func<NoisyTotals, (double Patients, double Noise)>? CountPatients { get; init; }
+
     /// <param name="otherParts">Those of the job's other sum, which is no dearer than a repeat.</param>
     public static NoiseBudget PlanBudget(JobContext job, int otherParts = 0) =>
         new(job.Privacy) { Parts = Parts + otherParts, MostCostlySum = PartsOfRepeat };
@@ -61,6 +65,8 @@ public sealed class RepeatedSum(Func<AnalysisLimits> limits, Func<AnalysisState,
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)
     {
+        if (state.Sums == 0 && CountPatients?.Invoke(new NoisyTotals([.. sum.Totals], sum.Noise)) is var (used, noise))
+            DroppedPatients.RequireMostUsed(state, used, noise);
         var before = state.Find<Added>() ?? new Added(new double[sum.Totals.Length], Variance: 0, Sums: 0);
         double[] totals = [.. before.Totals.Zip(sum.Totals, (earlier, next) => earlier + next)];
         return state.With(new Added(totals, before.Variance + sum.Noise * sum.Noise, before.Sums + 1));

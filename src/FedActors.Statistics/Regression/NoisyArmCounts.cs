@@ -100,7 +100,8 @@ internal sealed class NoisyArmCounts(
     private static int CountParts(AnalysisState state) =>
         Math.Min(FinalNewtonSteps.MaxParts, FitBudget.CountLeft(state) / (Repeats - state.Sums));
 
-    private bool IsConfounded(AnalysisState state) => fit.FindProgress(state)!.IsWithinHospitals;
+    private bool IsConfounded(AnalysisState state) =>
+        fit.FindProgress(state) is { IsWithinHospitals: true } or { HasTermOfHospitals: true };
 
     private JobResult Publish(AnalysisState state, JobResult result, Contrasts contrasts)
     {

@@ -20,8 +20,9 @@ internal sealed class NoisyRegression
     // The main model's share of the budget, relative to another model of its size.
     private const double MainWeight = 2;
 
-    // A rule of thumb. CoverageTests compares it with the coefficients that the fits show.
+    // Rules of thumb. CohortCoverageTests compares them with the coefficients that the fits show, and their widths.
     private const double PatientsPerNoise = 26, EventsPerNoise = 8;
+    private const double EvenPatients = 22, EvenPatientsOfHazards = 45, PropensityFactor = 3;
 
     private readonly RegressionPlan _plan;
     private readonly RegressionSettings _settings;
@@ -130,7 +131,7 @@ internal sealed class NoisyRegression
             NoisyPropensity.SelectRows(propensity, selection);
         _subgroups?.AddTo(selection);
 
-        var size = Design.Columns.Length;
+        var size = 1 + Slopes.Length + (_subgroups?.SharedColumns.Count ?? 0);
         var design = Columns.Create();
         var values = RegressionRow.Declare(
             Model.Formula.Offsets, Model.Survival?.Time, Model.Formula.Strata, _plan.Propensity?.Outcome);
@@ -146,9 +147,16 @@ internal sealed class NoisyRegression
             },
         };
 
-        RequiredSampleSize CountNeeded(double noise) => new(
-            $"to show its {size} coefficients", PatientsPerNoise * noise * size * Math.Sqrt(size),
-            selection.Event is null ? 0 : EventsPerNoise * noise * size);
+        RequiredSampleSize CountNeeded(double noise)
+        {
+            var variance = noise * noise * (_plan.Propensity is null ? 1 : PropensityFactor);
+            var patients = PatientsPerNoise * Math.Sqrt(variance * size) * size;
+            var events = selection.Event is null ? 0 : EventsPerNoise * Math.Sqrt(variance) * size;
+            return new RequiredSampleSize("to show its coefficients", patients, events)
+            {
+                EvenPatients = (_likelihood is NoisyHazards ? EvenPatientsOfHazards : EvenPatients) * variance * size,
+            };
+        }
     }
 
     // As in the exact analysis, a Cox model has strata unless the job says otherwise.

@@ -126,8 +126,7 @@ public sealed record Formula(Binder Binder, Syntax Response, ImmutableArray<Form
     /// <exception cref="FaultException">FA-1070: it has a random intercept.</exception>
     public Formula RequireFixed() => HasRandomIntercept
         ? throw Refuse($"This formula cannot have {RandomIntercept}.",
-            "Write strata(hospital), or with differential privacy the term hospital. A random intercept needs family = "
-            + "gaussian, binomial or poisson, and no noise.")
+            "Write strata(hospital). A random intercept needs family = gaussian, binomial or poisson, and no noise.")
         : this;
 
     /// <summary>FA-1070 for a formula that does not suit its analysis.</summary>

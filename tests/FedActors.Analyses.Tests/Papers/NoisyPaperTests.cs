@@ -12,6 +12,7 @@ public sealed class NoisyPaperTests
 {
     private const string Logistic = "analysis = regression, family = binomial";
     private const string Hazards = "analysis = regression, family = piecewise-exponential, times = [7, 30]";
+    private const string Cox = "analysis = regression, family = cox";
     private const string Effects = $"{Logistic}, formula = \"died ~ aspirin\", effects = aspirin";
     private const string Curves = "analysis = survival, formula = \"Surv(days, died) ~ aspirin\", times = [7, 14, 30]";
     private const string TableOne = "analysis = describe, inputs = [age, sex, died], by = aspirin";
@@ -128,6 +129,7 @@ public sealed class NoisyPaperTests
     [TestCase("analysis = regression, family = gaussian, formula = \"visits ~ exp(age / 10) + rare\"")]
     [TestCase("analysis = regression, family = poisson, formula = \"visits ~ sex + rare + offset(age / 9)\"")]
     [TestCase($"{Hazards}, formula = \"Surv(days, died) ~ aspirin + ns(age, knots = 60, Boundary.knots = c(40, 90))\"")]
+    [TestCase($"{Cox}, formula = \"Surv(days, died) ~ aspirin + strata(sex)\", effects = aspirin, subgroups = [rare]")]
     [TestCase(TableOne)]
     [Category("Slow")]
     public async Task No_patient_exceeds_the_clip(string keys)
@@ -150,7 +152,6 @@ public sealed class NoisyPaperTests
     }
 
     // Each model is wrong, and its number has a long tail. Weights that follow the inputs would give another slope.
-    // A long tail doubles the clipping norm, and with it the noise that remains.
     [TestCase($"{Logistic}, formula = \"I(died | age > 70) ~ exp(age / 5) + aspirin\"")]
     [TestCase("analysis = regression, family = gaussian, formula = \"visits ~ exp(visits) + aspirin\"")]
     [TestCase("analysis = regression, family = poisson, formula = \"visits ~ exp(visits) + offset(age / 50)\"")]
@@ -245,7 +246,7 @@ public sealed class NoisyPaperTests
         Assert.That(result.Terms.Where(term => term.Estimate is null).Select(term => term.Name), Is.EqualTo(["rare"]));
         Assert.That(
             result.Warnings.Single(), Has.Property("Code").EqualTo(Hidden).And.Property("Text").Contains("rare"));
-        Assert.That(result.Steps.Sum(step => step.Rounds), Is.EqualTo(12));
+        Assert.That(result.Steps.Sum(step => step.Rounds), Is.EqualTo(16));
     }
 
     // The third power of at most 6 lies in a range of a billion.
@@ -332,11 +333,13 @@ public sealed class NoisyPaperTests
         Assert.That(heard, Has.Count.EqualTo(findings));
     }
 
-    [TestCase("analysis = regression, family = cox, formula = \"Surv(days, died) ~ age\"", "piecewise-exponential")]
-    [TestCase($"{Logistic}, formula = \"died ~ age + strata(hospital)\"", "hospital as a term")]
+    [TestCase($"{Logistic}, formula = \"died ~ age + (1 | hospital)\"", "strata(hospital)")]
+    [TestCase($"{Logistic}, formula = \"died ~ age + crp\", mice.m = 5", "complete cases")]
+    [TestCase("analysis = regression, family = negative-binomial, formula = \"visits ~ age\"", "family = poisson")]
+    [TestCase("analysis = regression, family = fine-gray, formula = \"Surv(days, died) ~ age\"", "family = cox")]
     [TestCase($"{Logistic}, formula = \"died ~ age\", firth = on", "merge rare values")]
     [TestCase($"{Logistic}, formula = \"died ~ age\", by-hospital = on", "interaction with")]
-    [TestCase($"{Logistic}, formula = \"died ~ aspirin + age\", effects = aspirin", "only the arm")]
+    [TestCase($"{Logistic}, formula = \"died ~ aspirin * age\", effects = aspirin", "subgroups")]
     [TestCase($"{Logistic}, formula = \"visits ~ age\"", "values other than 0 and 1")]
     [TestCase($"{Logistic}, formula = \"died ~ log(visits)\"", "no range of 'log(visits)'")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "pmin(")]

@@ -24,11 +24,11 @@ internal sealed class FuzzCoverage
         "describe: target.time", "describe: target.event", "describe: target.start",
         .. FamilyCatalog.BuiltIn.Names.Where(name => FamilyCatalog.BuiltIn.Find(name) is not IProvenWithNoise)
             .Select(name => $"regression: family = {name}"),
-        "regression: l2", "regression: subgroups",
+        "regression: l2",
         "regression: test = lrt", "regression: etype", "regression: nAGQ", "regression: REML", "regression: weights",
-        "regression: errors = hc0", "regression: errors = cluster", "regression: ties", "regression: firth = on",
+        "regression: ties", "regression: firth = on",
         "regression: by-hospital = on", "regression: leave-one-hospital-out = on",
-        "regression: patients-per-coefficient", "regression: propensity", "regression: mice",
+        "regression: patients-per-coefficient", "regression: mice",
         "survival: rmean",
         "validate: thresholds", "validate: evaluation.minimum-patients",
         "validate: evaluation.metrics", "validate: unscaled-inputs",
@@ -37,6 +37,7 @@ internal sealed class FuzzCoverage
     private static readonly string[] Steps =
     [
         "describe count", "survival curves", "regression count", "regression fit", "validate evaluate",
+        "regression times", "regression balance", "regression effects", "regression limit",
         "train prepare", "train train", "train calibrate", "train evaluate",
         "train on Training", "train on HeldOut", "train on All", "train on All after HeldOut",
         "train with start-from", "validate with start-from", "validate with model.from",
@@ -53,7 +54,7 @@ internal sealed class FuzzCoverage
         "(", ")", "c", "log", "log2", "log10", "sqrt", "exp", "abs", "plogis", "qlogis", "I", "factor", "as.factor",
         "relevel", "ns", "0", "1", "knots", "Boundary.knots", "Inf", "NA", "cut", "is.na", "ifelse", "pmin", "pmax",
         "TRUE", "true", "FALSE", "false", "x", "breaks", "labels", "include.lowest", "right", "levels", "ref", "offset",
-        "hospital", "Surv",
+        "hospital", "Surv", "strata",
     ];
 
     /// <summary>The valid jobs.</summary>

@@ -157,6 +157,8 @@ internal sealed class HostileJob
         "times" => ["[1]", "[2, 500, 2000]"],
         "formula" when Analysis == "survival" => [Quote(_draw.DrawCurves())],
         "formula" => [Quote($"died ~ {_draw.DrawTerms()}")],
+        "propensity.formula" => [Quote($"sex ~ {_draw.DrawTerms()}"), Quote("sex ~ crea + strata(hospital)")],
+        "subgroups" when Analysis == "regression" => ["[g]", "[hospital, ward]"],
         "subgroups" or "evaluation.subgroups" => ["[g]", "[hospital, sex, g]"],
         "effects" or "by" => ["g"],
         "contrasts" => ["{ twice = \"2 * sexM\" }"],
@@ -226,7 +228,7 @@ internal sealed class HostileJob
 
     private void AddRegression()
     {
-        var family = Set("family", "binomial", "binomial", "gaussian", "poisson", "piecewise-exponential");
+        var family = Set("family", "binomial", "binomial", "gaussian", "poisson", "piecewise-exponential", "cox");
         var outcome = family switch
         {
             "gaussian" or "poisson" or "negative-binomial" => Pick("crea", $"I({_draw.DrawBounded()})"),
@@ -236,8 +238,13 @@ internal sealed class HostileJob
         };
         if (family == "piecewise-exponential")
             Set("times", "[2, 500]");
-        var terms = _keys.GetValueOrDefault("effects") ?? _draw.DrawTerms();
-        Set("formula", Quote($"{outcome} ~ {terms}"));
+        if (_keys.ContainsKey("propensity.estimand"))
+            Set("propensity.formula", Quote($"sex ~ {_draw.DrawTerms()}"));
+        if (_keys.ContainsKey("subgroups"))
+            Set("effects", "sex");
+        var terms = _keys.GetValueOrDefault("effects") is { } arm ? Pick(arm, $"{arm} + ward") : _draw.DrawTerms();
+        var strata = family == "cox" ? Pick("", " + strata(ward)") : Pick("", "", "", " + strata(hospital)");
+        Set("formula", Quote($"{outcome} ~ {terms}{strata}"));
     }
 
     private void AddValidation()

@@ -26,8 +26,8 @@ internal static class PrivacyPlanCommand
         var jobOptions = new JobFileOptions(terminal);
         var command = new CommandWithExample(
             "plan",
-            "Shows a job's privacy guarantee and its cost: whether there are enough patients, the noise, and the "
-                + "effect of dropouts.",
+            "Shows a job's privacy guarantee and its cost: whether there are enough patients, the noise, the "
+                + "width of its intervals, and the effect of dropouts.",
             "fedactors privacy plan samples/breast-tumour/job.conf --set job.privacy.epsilon=1")
         { job, jobOptions.Data, jobOptions.Set };
         command.SetAction((parsed, cancellationToken) =>
@@ -43,8 +43,9 @@ internal static class PrivacyPlanCommand
                     "Set an epsilon, for example with --set job.privacy.epsilon=2, and remove any mode = off."));
             var forecast =
                 PrivacyForecast.Compute(plan, size) with { RequiredSampleSize = sizedJob.RequiredSampleSize };
-            terminal.WriteResult(parsed.GetValue(json), ToJson(plan, size, forecast),
-                () => Print(terminal.OutputText, plan, size, forecast));
+            var widths = new ExpectedWidths(sizedJob, cancellationToken);
+            terminal.WriteResult(parsed.GetValue(json), widths.AddTo(ToJson(plan, size, forecast)),
+                () => Print(terminal.OutputText, plan, size, forecast, widths));
             return Task.FromResult((int)ExitCode.Done);
         });
         return command;
@@ -104,7 +105,8 @@ internal static class PrivacyPlanCommand
         return $"at most {NumberText.Of(100 * (1 - share), 4)}% of the hospitals in a round, rounded down";
     }
 
-    private static void Print(TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast)
+    private static void Print(
+        TextWriter output, AnalysisRun plan, JobSize? size, PrivacyForecast forecast, ExpectedWidths widths)
     {
         string Format(double value) => NumberText.Of(value, 4);
         void PrintLine(string name, string value) => output.WriteLine($"{name,-22}{value}");
@@ -143,6 +145,7 @@ internal static class PrivacyPlanCommand
         else if (forecast.RequiredSampleSize is null)
             PrintLine("signal to noise", "unknown, because the job's data are not available");
         output.WriteLine();
+        widths.Print(output);
         if (forecast.Verdict is { } verdict)
             output.WriteLine(verdict);
         output.WriteLine("The clip is the most that one patient can add to a sum. Spare rounds cover failed attempts. "
