@@ -141,7 +141,7 @@ internal sealed class TrainedRegression : IAnalysis
             HasSeveralRows = fit.Counts is { Overlapping: > 0 },
             RareGroups = state.Find<PreparedInputs>()?.RareGroup is { } name
                 ? [new RareGroup([name], Classes: [], HasAllEvents: false)]
-                : [],
+                : state.Find<PreparedInputs>()?.RareGroups ?? [],
         };
         result = report.AddTerms(result);
         if (!IsExact && finished.Estimates.HasStandardErrors && formula.Model.Survival is null)

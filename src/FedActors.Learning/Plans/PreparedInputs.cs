@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
 
@@ -19,7 +20,10 @@ internal sealed record PreparedInputs(long Patients, long Rows, bool HasSmallTes
     /// <summary>Null for a script.</summary>
     public ModelDesign? Design { get; init; }
 
-    /// <summary>A term or an outcome with a group that is too small for robust errors; null if there is none.</summary>
+    /// <summary>The groups that are too small for robust errors.</summary>
+    public RareGroup[] RareGroups { get; init; } = [];
+
+    /// <summary>A state of version 5.0 has only the name of the first such group; otherwise null.</summary>
     public string? RareGroup { get; init; }
 
     /// <summary>The warnings about constant inputs.</summary>

@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
 using FedActors.Statistics.Describe;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
@@ -33,7 +34,7 @@ internal sealed class FeatureScalingStage(TrainingPlan plan, CohortCountStage co
         {
             Hospitals = counts.Hospitals,
             Design = plan.IsDecided && formula is not null ? plan.Model.Design.LeaveOutSmallGroups(formula) : null,
-            RareGroup = counts.ListSmallGroups(SmallCounts.EnoughForRobustErrors).FirstOrDefault().Grouping?.Name,
+            RareGroups = RareGroup.List(counts),
         });
     }
 

@@ -164,13 +164,15 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
             throw new FaultException(missing with { Where = "job.where" });
         // A private query applies the filter itself, and does the same work for every patient.
         var localData = snapshot.HoldOut(run.Limits.HeldOut).Select(records => records, table)
-            .Select(records => job.HasNoise ? records : filter.Apply(records), table.Keep(columns).AddVariables(run))
+            .Select(records => job.HasNoise ? records : filter.Apply(records), table.Keep(columns).AddVariables(run),
+                job.HasNoise ? null : filter.CountUnjudged)
             .SetAside(run.Limits.Validation);
         var trainer = new TabularTrainer(localData, snapshot.Source.Query);
         return new ModelPatients(localData.Train, localData.Test, trainer)
         {
             Validation = localData.Validation,
             Excluded = localData.Excluded,
+            Unjudged = localData.Unjudged,
             WantsAdvice = true,
             OnEvaluated = (evaluatedModel, weights, predictions) =>
                 StoreEvaluation(evaluatedModel, weights, predictions, isHeldOut: evaluatedModel.OnlyEvaluates

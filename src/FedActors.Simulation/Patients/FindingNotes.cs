@@ -19,6 +19,7 @@ internal sealed class FindingNotes
     {
         Validation = own.Validation,
         Excluded = own.Excluded,
+        Unjudged = own.Unjudged,
         OnFinding = finding => _findings.TryAdd(new Finding($"{own.Hospital}", finding.Text, finding.Details), true),
     };
 

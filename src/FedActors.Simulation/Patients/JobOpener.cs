@@ -113,8 +113,9 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
     {
         var fullTable = HospitalColumn.Add(dataset.Table, run, dataset.Hospitals);
         var usedTable = fullTable.Keep(file.RunsScript ? JobColumns.ListUsed(run) : run.Context.DeclareColumns());
+        var filter = RowFilter.Parse(run.Context);
         return dataset.Select(records => records, fullTable)
-            .Select(RowFilter.Parse(run.Context).Apply, usedTable.AddVariables(run)).SetAside(run.Limits.Validation);
+            .Select(filter.Apply, usedTable.AddVariables(run), filter.CountUnjudged).SetAside(run.Limits.Validation);
     }
 
     private static bool HasHeldOut(Table table) => table.Find(PatientRoles.HeldOut) is not null;

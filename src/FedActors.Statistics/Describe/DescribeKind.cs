@@ -16,7 +16,7 @@ public sealed class DescribeKind : AnalysisKind<DescribeSettings>
 
     public override string Summary => "Describes the patients: their flow, and Table 1.";
 
-    public override int Revision => 4;
+    public override int Revision => 5;
 
     protected override bool AllowsNoise => true;
 

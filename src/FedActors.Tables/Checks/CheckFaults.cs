@@ -37,8 +37,9 @@ public static class CheckFaults
 
     /// <summary>A column or term in this result is constant within each hospital, such as a care bundle or the number
     /// of beds. The units of comparison are therefore hospitals, as in a cluster-randomised trial, and standard errors
-    /// based on the number of patients are far too small.</summary>
+    /// based on the number of patients would be far too small, so by default the term has no estimate.</summary>
     /// <remedy>Fit a regression with <c>(1 | hospital)</c>, which requires the <c>gaussian</c>, <c>binomial</c> or
-    /// <c>poisson</c> family, and report the number of hospitals.</remedy>
+    /// <c>poisson</c> family, and report the number of hospitals. If patients of different hospitals can be compared
+    /// directly, write <c>hospitals-alike = true</c>.</remedy>
     public static readonly FaultNumber ExposureOfHospitals = new(4130, ExitCode.Done);
 }

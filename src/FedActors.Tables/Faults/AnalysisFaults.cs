@@ -84,9 +84,10 @@ public static class AnalysisFaults
     /// 0, specify a column of zeros.</remedy>
     public static readonly FaultNumber EntryTimesMissing = new(4064, ExitCode.BadInput);
 
-    /// <summary>Some patients have several rows, so the result uses cluster-robust standard errors. These can be far
-    /// too small for an input that is present, or absent, in fewer than 10 patients.</summary>
-    /// <remedy>Leave out the input, or do not publish its interval.</remedy>
+    /// <summary>The result uses robust standard errors, which are far too small for a coefficient that rests on a group
+    /// of fewer than 10 patients. It therefore has no interval and no p-value, unless the job sets <c>errors</c>.
+    /// </summary>
+    /// <remedy>Merge rare values, leave out the input, or select more patients.</remedy>
     public static readonly FaultNumber FewClusters = new(4065, ExitCode.Done);
 
     /// <summary>The model in this result was evaluated on the same patients that it was trained on.</summary>

@@ -95,6 +95,15 @@ public sealed class RowFilter
     /// <param name="records">Their table follows the dictionary.</param>
     public PatientRecords Apply(PatientRecords records) => _condition?.Filter(records) ?? records;
 
+    /// <summary>The patients whom the filter neither keeps nor rules out, because a value is missing.</summary>
+    public int CountUnjudged(PatientRecords records)
+    {
+        if (_condition?.Evaluate(records) is not { } answers)
+            return 0;
+        return records.Keep(Array.ConvertAll(answers, answer => answer != 0)).Count
+            - records.Keep(Array.ConvertAll(answers, answer => answer == 1)).Count;
+    }
+
     // Each text is parsed alone, and only the trees are joined. So a filter cannot leave its population.
     private static RowFilter Parse(DataDictionary dictionary, params ExpressionSource[] sources)
     {

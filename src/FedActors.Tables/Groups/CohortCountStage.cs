@@ -20,6 +20,8 @@ public sealed class CohortCountStage : IAnalysis
     /// <inheritdoc cref="AnalysisLimits.Sums"/>
     public const string Sums = "counts of patients in each group";
 
+    private const string UnjudgedReason = "the filter could not be judged, because a value is missing";
+
     private readonly JobContext _job;
     private readonly ImmutableArray<string> _filterColumns;
 
@@ -33,6 +35,7 @@ public sealed class CohortCountStage : IAnalysis
         _job = job;
         _filterColumns = RowFilter.Parse(job).Columns;
         Selection = selection;
+        selection.HasFilter = !_filterColumns.IsEmpty;
         Limits = new AnalysisLimits(MaxRounds: 1)
         {
             Columns = [.. _filterColumns.Union(selection.Columns)],
@@ -205,7 +208,8 @@ public sealed class CohortCountStage : IAnalysis
     private PatientCounts PublishPatients(CohortCounts counts, SmallCounts smallCounts)
     {
         var leftOut = counts.Losses.Select(loss => PublishLoss(loss, smallCounts))
-            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded)))
+            .Prepend(new LeftOutPatients(UnjudgedReason, smallCounts.Round(counts.Unjudged)))
+            .Prepend(new LeftOutPatients("where", smallCounts.Round(counts.Excluded - counts.Unjudged)))
             .Where(patients => patients.Patients != 0);
         PublishedCount? events = Selection.Event is null ? null : smallCounts.Round(counts.WithEvent);
         var unused = counts.HeldOut + counts.Validation + counts.Excluded + counts.Losses.Sum(loss => loss.Patients);

@@ -42,6 +42,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
     /// <summary>The patients that the filter excludes.</summary>
     public double Excluded => numbers[1];
 
+    /// <inheritdoc cref="HospitalRecords.Unjudged"/>
+    public double Unjudged => selection.HasFilter ? numbers[UnjudgedOffset] : 0;
+
     /// <summary>The patients that the filter keeps, and that are not held out.</summary>
     public double Candidates => numbers[2];
 
@@ -90,7 +93,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     /// <summary>For each of <see cref="Selection.Images"/>: the patients, including held-out ones, with an image that
     /// is not black or a mask that is not empty.</summary>
-    public double[] PatientsWithContent => numbers[ImagesOffset..WatchedOffset];
+    public double[] PatientsWithContent => numbers[ImagesOffset..UnjudgedOffset];
 
     private int UncomputableOffset => ExclusionsOffset + CountsOfRule * selection.RowRules.Count;
 
@@ -106,7 +109,9 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
 
     private int ImagesOffset => HospitalsWithValueOffset + selection.OptionalValues.Count;
 
-    private int WatchedOffset => ImagesOffset + selection.Images.Length;
+    private int UnjudgedOffset => ImagesOffset + selection.Images.Length;
+
+    private int WatchedOffset => UnjudgedOffset + (selection.HasFilter ? 1 : 0);
 
     /// <summary>The length of <see cref="Selection.CountPatients"/>.</summary>
     public static int GetLength(Selection selection) =>
@@ -138,6 +143,7 @@ public sealed class CohortCounts(Selection selection, double[] numbers)
             .. SkippedFiles.Count(selection, candidates, heldOut, patients.Validation),
             .. selection.OptionalValues.Select(value => Array.TrueForAll(value.Evaluate(used), double.IsNaN) ? 0 : 1),
             .. selection.Images.Select(images => images.CountPatientsWithContent(selection.ListUsable(patients))),
+            .. selection.HasFilter ? [patients.Unjudged] : Array.Empty<double>(),
             .. watched.SelectMany(counts => counts),
         ];
     }

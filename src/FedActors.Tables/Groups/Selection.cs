@@ -93,6 +93,9 @@ public sealed class Selection
     /// <summary>Whether held-out patients count like all others, as in a description.</summary>
     public bool UsesHeldOut { get; init; }
 
+    /// <summary>Whether the job selects its patients by a condition.</summary>
+    internal bool HasFilter { get; set; }
+
     /// <summary>The columns of images and masks that a network reads.</summary>
     public ImmutableArray<string> Files { get; private set; } = [];
 

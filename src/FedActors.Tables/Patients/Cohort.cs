@@ -11,6 +11,9 @@ public sealed record HospitalRecords(HospitalId Hospital, PatientRecords Train, 
     /// <summary>The patients that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
 
+    /// <summary>Those among <see cref="Excluded"/> who lack a value that would have decided about them.</summary>
+    public int Unjudged { get; init; }
+
     /// <summary>The validation patients. They guide a training, but neither train nor test its model.</summary>
     public PatientRecords Validation { get; init; } = new(Train.Table, [], []);
 
@@ -37,13 +40,16 @@ public sealed record HospitalRecords(HospitalId Hospital, PatientRecords Train, 
     };
 
     /// <summary>The records that a filter keeps, with the columns of <paramref name="table"/>.</summary>
-    public HospitalRecords Select(Func<PatientRecords, PatientRecords> filter, Table table)
+    /// <remarks>Without <paramref name="countUnjudged"/>, nobody is <see cref="Unjudged"/>.</remarks>
+    public HospitalRecords Select(
+        Func<PatientRecords, PatientRecords> filter, Table table, Func<PatientRecords, int>? countUnjudged = null)
     {
         var train = filter(Train) with { Table = table };
         var test = filter(Test) with { Table = table };
         return new HospitalRecords(Hospital, train, test)
         {
             Excluded = Train.Count + Test.Count - train.Count - test.Count,
+            Unjudged = countUnjudged is null ? 0 : countUnjudged(Train) + countUnjudged(Test),
         };
     }
 }
@@ -74,11 +80,12 @@ public sealed record Cohort(ImmutableArray<HospitalRecords> Hospitals, PatientRe
     public ImmutableArray<string> Notes { get; internal init; } = [];
 
     /// <summary>The records that a filter keeps, with only the columns of a dictionary.</summary>
-    public Cohort Select(Func<PatientRecords, PatientRecords> filter, Table table)
+    public Cohort Select(
+        Func<PatientRecords, PatientRecords> filter, Table table, Func<PatientRecords, int>? countUnjudged = null)
     {
         return this with
         {
-            Hospitals = [.. Hospitals.Select(records => records.Select(filter, table))],
+            Hospitals = [.. Hospitals.Select(records => records.Select(filter, table, countUnjudged))],
             UnassignedRecords = filter(UnassignedRecords) with { Table = table },
             Table = table,
         };

@@ -20,6 +20,9 @@ public record JobPatients(PatientRecords Train, PatientRecords Test) : IJobData,
     /// <summary>The patients of the dataset that the job's <c>where</c> excludes.</summary>
     public int Excluded { get; init; }
 
+    /// <inheritdoc cref="HospitalRecords.Unjudged"/>
+    public int Unjudged { get; init; }
+
     /// <summary>Whether the hospital has a log of its own for advice about its data. A simulation has none.</summary>
     public bool WantsAdvice { get; init; }
 
