@@ -29,8 +29,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     // The limit is at least this multiple of the outer quantile.
     private const double MinTailFactor = 1.4;
 
-    // Of the Chernoff bound on a normal quantile.
-    private const double LightTailFactor = 0.85;
+    // A tail is light below this share of the Chernoff bound on a normal quantile, if few patients lie beyond that.
+    private const double LightTailFactor = 0.85, MaxHiddenShare = 0.03;
 
     // The score's noise may add this share to the variance, or the second one to spare an outcome's long tail.
     private const double ScoreNoise = 0.12, ScoreNoiseForLongTail = 4;
@@ -109,8 +109,9 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     // Whether the outer quantile is no longer than with normal residuals. A lopsided range is then merely generous.
     private static bool HasLightTail(CurrentFit fit, double outerInDeviations, double noise)
     {
-        var ofNormal = 2 * PortableMath.Log(Math.Max(1, fit.Patients / (OuterPatients * noise)));
-        return outerInDeviations <= LightTailFactor * Math.Sqrt(ofNormal * fit.Weights.SquaredLength);
+        var share = OuterPatients * noise / fit.Patients;
+        var ofNormal = Math.Sqrt(-2 * PortableMath.Log(Math.Min(1, share)) * fit.Weights.SquaredLength);
+        return share <= MaxHiddenShare && outerInDeviations <= LightTailFactor * ofNormal;
     }
 
     // The place with so many patients beyond it. Within a bin, their number falls exponentially.

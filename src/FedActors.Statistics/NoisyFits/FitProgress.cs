@@ -43,6 +43,9 @@ internal sealed record FitProgress(double[] Point, SymmetricMatrix Shape)
     /// <see cref="RowWeighting"/>.</summary>
     public double[][] Correction { get; init; } = [];
 
+    /// <summary>How uncertain each whitened number of the <see cref="Correction"/> is, in squared residuals.</summary>
+    public double CorrectionVariance { get; init; } = 0.03;
+
     /// <summary>The mean square by which the last step has changed the linear predictor, but at most 1.</summary>
     public double LastMove { get; init; }
 

@@ -1,6 +1,7 @@
 using FedActors.Core.Numerics;
 using FedActors.Core.Steps;
 using FedActors.Statistics.NoisySums;
+using FedActors.Tables.Formulas;
 
 namespace FedActors.Statistics.NoisyFits;
 
@@ -10,6 +11,9 @@ internal static class FitStart
     // Shares of the fit's budget. A warm-up step takes more if there are few patients for the parameters.
     private const double MinWarmUpShare = 0.015, MaxWarmUpShare = 0.05, WarmUpSharePerNoise = 1.25;
     private const double ClipShare = 0.04;
+
+    // How many times the histograms may underestimate a standard deviation.
+    private const double MaxHiddenSpread = 4;
 
     // With fewer intervals for each, the hospitals share the shape of one finer baseline hazard.
     private const int MinIntervalsOfHospital = 10;
@@ -27,7 +31,8 @@ internal static class FitStart
             / (informative * count.Patients);
         var rule = ChooseRule(model, state);
         var hospitals = rule == HospitalRule.Pooled ? 0 : count.Hospitals.Count;
-        var shape = SymmetricMatrix.FromDiagonal([.. Enumerable.Repeat(start.Variance, model.Size)]);
+        double[] variances = [1, .. model.Columns.Select(column => GuessVariance(model.Table.Ranges[column], scales[column]))];
+        var shape = SymmetricMatrix.FromDiagonal(variances.Times(start.Variance));
         var progress = new FitProgress([start.Intercept - offset, .. new double[model.Columns.Length]], shape)
         {
             WarmUpParts = Math.Max(1, (int)(parts * Math.Clamp(share, MinWarmUpShare, MaxWarmUpShare))),
@@ -43,6 +48,15 @@ internal static class FitStart
         return hazards.EndsFollowUp
             ? AddBaselines(model, progress, BaselineGrid.Keep(histogram), model.Strata)
             : AddCoxBaselines(model, progress, histogram, BaselineGrid.CountAffordable(count.Events, noise));
+    }
+
+    // Of a standardised column. The histograms miss a long tail, and too large a guess only shortens the first steps.
+    private static double GuessVariance(ValueRange? range, ColumnScale scale)
+    {
+        if (range is not { } declared || !scale.IsLopsidedIn(declared))
+            return 1;
+        var spread = Math.Clamp(declared.Width / scale.Scale / CurrentFit.MaxReach, 1, MaxHiddenSpread);
+        return spread * spread;
     }
 
     private static HospitalRule ChooseRule(NoisyModel model, AnalysisState state)

@@ -19,11 +19,8 @@ internal sealed record RowLimits(
     double Score, double Information, double Meat, double Cross, CellScales Times, CellScales Hospitals)
 {
     // The least limits, as multiples of a typical patient's part.
-    private const double InformationRoom = 3.5, MeatRoom = 9, CrossRoom = 5;
+    private const double InformationRoom = 3.5, MeatRoom = 9, CrossRoom = 4, PointNoiseRoom = 2;
     private const double WeightRoom = 7, ResidualRoom = 5, DriftRoom = 5;
-
-    // A score limit far above the usual residuals moves the point so much that they grow.
-    private const double MaxScoreRoom = 10;
 
     // A piecewise-exponential model reports its levels, so they get less noise.
     private const double ReportedLevelPrecision = 3;
@@ -43,8 +40,10 @@ internal sealed record RowLimits(
         var size = fit.Model.Size;
         var heavy = fit.HeavyWeight;
 
-        // Weights raise the deviation, and a heavy patient's residual lies above it by as much again.
-        var residual = Math.Max(fit.Progress.Deviation * Math.Sqrt(heavy), score / (MaxScoreRoom * Math.Sqrt(size)));
+        // Weights raise the deviation, and a heavy patient's residual lies above it by as much again. If the residuals
+        // are tiny, the noise in the point decides their size.
+        var ofPoint = Math.Sqrt(size) * score * fit.Count.ComputeNoise(fit.Progress.WarmUpParts) / fit.Patients;
+        var residual = Math.Max(fit.Progress.Deviation * Math.Sqrt(heavy), PointNoiseRoom * ofPoint);
         var levelPrecision = fit.Model.Family is NoisyHazards { EndsFollowUp: true } ? ReportedLevelPrecision : 1;
         var information = InformationRoom * size * heavy;
         var room = Widen(1, phase.InformationNoise * fit.Patients / (noise * information * Math.Sqrt(2 * size)));

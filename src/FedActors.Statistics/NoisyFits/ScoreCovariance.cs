@@ -68,6 +68,10 @@ internal sealed class ScoreCovariance
     {
         if (fit.Propensity is not { } propensity)
             return noise;
+
+        // Only overlap weights have a bound. The others have a long tail of their own.
+        if (!fit.Model.Propensity!.FavoursUntreated)
+            noise = noise.Multiply(1 + MaxTailAllowance);
         var variance = new NoisyCoefficients(propensity).PointNoise;
         return found.Cross.Aggregate(noise, (sum, derivative) => sum.AddOuter(derivative, variance));
     }

@@ -15,17 +15,26 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
     // The first steps are long, and must not overshoot. Their sums say little about the final point.
     private const int LongSteps = 2;
 
+    // A long tail hides most of its information until the coordinates have caught up with it.
+    private const int LongStepsWithTail = 4;
+
     // The limit of a score, as a multiple of its typical length.
     private const double ScoreClipFactor = 2.5;
 
     // The score's noise may add this share to the variance.
     private const double ScoreNoise = 0.35;
 
+    // A step along a long tail needs a score that is this many times its noise.
+    private const double TailSignalToNoise = 2;
+
     // One step lowers the assumed information of a direction to at most this share.
     private const double MaxFall = 0.01;
 
     // A rare level may lengthen a row's direction to this multiple of the information's limit.
     private const double RoomOfLevel = 0.5;
+
+    // What a long step adds to the variance of the correction for a propensity model.
+    private const double CorrectionDisturbance = 0.02;
 
     private static readonly SumPhase Short = new(ScoreShare: 0.6, InformationNoise: 0.2, CellNoise: 0.15, HasMeat: false);
     private static readonly SumPhase Long = Short with { ScoreShare = 0.45, UsesCommonClipFactor = true };
@@ -70,11 +79,11 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
             Measured = information,
             Edge = Math.Min(fit.Patients, 2 * found.Information.Edge),
         };
-        var step = system.Invert(model.Free).Multiply(ShrinkScore(found));
+        var step = system.Invert(model.Free).Multiply(ShrinkScore(fit, found));
         var point = fit.TakeStep(fit.Progress.Point, step);
         var shape = information.Transform(fit.Coordinates.UnitSteps).Multiply(1 / fit.Patients);
         var progress = CheckHospitals(fit, system, found.Hospitals, state.Sums - LongSteps);
-        return model.Write(state, progress with
+        return model.Write(state, ImproveCorrection(progress, fit, found) with
         {
             Point = point,
             Shape = LimitRareLevels(shape, found.Information.Noise / sum.Noise),
@@ -82,7 +91,6 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
             Hospitals = progress.IsWithinHospitals
                 ? progress.Hospitals.Learn(found.Hospitals, fit, point)
                 : progress.Hospitals,
-            Correction = ImproveCorrection(fit, found, state.Sums),
             LastMove = Math.Min(1, fit.MeasureMove(step) / (model.Family.IsLinear ? Square(progress.Deviation) : 1)),
             IsFar = [.. model.Extensions.Select(wider => NoisyCoefficients.IsClearlyFar(fit, system, wider))],
         });
@@ -104,7 +112,7 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
 
     private static DerivativeSum Plan(CurrentFit fit, int step)
     {
-        var phase = step < LongSteps ? Long : Short;
+        var phase = step < (fit.LongTails.Length > 0 ? LongStepsWithTail : LongSteps) ? Long : Short;
         var parts = fit.Progress.WarmUpParts;
         var needed = Math.Max(ScoreClipFactor * Math.Sqrt(fit.HeavyWeight) * fit.TypicalScore, fit.MinScoreLimit);
         var affordable = fit.Progress.Deviation * Math.Sqrt(ScoreNoise * fit.Patients * phase.ScoreShare)
@@ -112,17 +120,14 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         return new DerivativeSum(fit, phase, RowLimits.Widen(needed, affordable), parts);
     }
 
-    // The corrected score should not move with the propensity model. Later steps average, because they differ only by
-    // their noise.
-    private static double[][] ImproveCorrection(CurrentFit fit, NoisyDerivatives found, int step)
+    // The corrected score should not move with the propensity model. As for a cell, a Kalman gain weighs the noise.
+    private static FitProgress ImproveCorrection(FitProgress progress, CurrentFit fit, NoisyDerivatives found)
     {
-        if (found.Cross.Length == 0)
-            return [];
-        var ofNoise = found.Cross.Length * found.Score.Length * Square(found.CrossNoise);
-        var belief = Math.Max(0, 1 - ofNoise / found.Cross.Sum(derivative => derivative.SquaredLength));
-        var gain = Math.Max(belief, 1.0 / (step + 1)) / fit.Patients;
-        return [.. fit.Progress.Correction.Zip(
-            found.Cross, (correction, derivative) => correction.Plus(fit.Coordinates.Restore(derivative), -gain))];
+        var variance = progress.CorrectionVariance + CorrectionDisturbance * progress.LastMove;
+        var gain = variance / (variance + Square(found.CrossNoise / (progress.Deviation * fit.Patients)));
+        var corrections = progress.Correction.Zip(found.Cross, (correction, derivative) =>
+            correction.Plus(fit.Coordinates.Restore(derivative), -gain / fit.Patients));
+        return progress with { Correction = [.. corrections], CorrectionVariance = (1 - gain) * variance };
     }
 
     /// <param name="earlierSums">Those that the evidence holds; negative during the long steps.</param>
@@ -140,13 +145,17 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         };
     }
 
-    // A step must not follow a score that is mostly noise.
-    private double[] ShrinkScore(NoisyDerivatives found)
+    // A step must not follow a score that is mostly noise. Along a long tail, it would take the extreme rows so far that
+    // they lose their information.
+    private static double[] ShrinkScore(CurrentFit fit, NoisyDerivatives found)
     {
-        if (model.Family.IsLinear)
+        if (fit.Family.IsLinear)
             return found.Score;
-        var signalToNoise = found.Score.Zip(found.ScoreNoise, (score, noise) => Square(score / noise)).Average();
-        return found.Score.Times(Math.Max(0, 1 - 1 / signalToNoise));
+        double[] signals = [.. found.Score.Zip(found.ScoreNoise, (score, noise) => Square(score / noise))];
+        var factor = Math.Max(0, 1 - 1 / signals.Average());
+        return [.. found.Score.Select((score, k) => score * (fit.LongTails.Contains(k) ? ShrinkTail(k) : factor))];
+
+        double ShrinkTail(int k) => Math.Max(0, 1 - Square(TailSignalToNoise) / signals[k]);
     }
 
     // Otherwise the rows of a rare level would get ever longer, until the limits clip them all.

@@ -158,8 +158,11 @@ describe <- function(model) {
   if (!is.na(model[4])) used$w <- weigh(used, as.formula(model[4]), model[5])
   terms <- fit_terms(formula, family, used, times[[table]])
   terms <- terms[!grepl("Intercept|interval", rownames(terms)), , drop = FALSE]
+  # A job that would drop most patients must select the others itself.
+  known <- paste0("!is.na(", all.vars(formula), ")", collapse = " & ")
   if (family == hazards) family <- sprintf("%s, times = [%s]", family, toString(times[[table]]))
   if (!is.na(model[4])) family <- sprintf("%s, propensity { formula = \"%s\", estimand = %s }", family, model[4], model[5])
+  if (nrow(used) < 0.6 * nrow(rows)) family <- sprintf("%s, where = \"%s\"", family, known)
   keys <- sprintf("dictionary { %s }\ndata.query = \"FROM '%s.csv'\"", toString(sapply(names(rows), declare, table = table)), table)
   list(family = family, formula = model[3], table = keys, rows = nrow(rows),
     truths = data.frame(name = rownames(terms), estimate = terms[, 1], error = terms[, 2], row.names = NULL))
