@@ -21,8 +21,8 @@ public static class ClientFaults
     public static readonly FaultNumber ResultChanged = new(8212, ExitCode.VerificationFailed);
 
     /// <summary>One of the hospitals that contributed to the result has not signed it. The hospital may have been
-    /// offline when the job ended, or it may have computed a different result that someone then deleted from
-    /// <c>signatures.json</c>.</summary>
+    /// offline when the job ended, its update may have ended a private training, or it may have computed a different
+    /// result that someone then deleted from <c>signatures.json</c>.</summary>
     /// <remedy>Check with that hospital, or export the job yourself. To rely on the remaining signatures, add
     /// <c>--accept-missing-signers</c>.</remedy>
     public static readonly FaultNumber SignerMissing = new(8215, ExitCode.VerificationFailed);

@@ -59,8 +59,8 @@ public sealed record VerifiedResult(SignatureFile Signatures, MembersList Member
                 UntrustedText.Sanitize(
                     $"These hospitals contributed to the result but have not signed it: {string.Join(", ", missing)}."),
                 path,
-                "Ask them whether they were offline or computed a different result. To rely on the other hospitals "
-                    + $"alone, add {AcceptMissingSigners}."));
+                "Ask them whether they were offline, updated FedActors during the job, or computed a different result. "
+                    + $"To rely on the other hospitals alone, add {AcceptMissingSigners}."));
     }
 
     /// <summary>Replaces the report, the model card and the plots in a folder with those of this result.</summary>
