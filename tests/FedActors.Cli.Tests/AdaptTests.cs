@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.Versioning;
 using System.Text.Json.Nodes;
 using static FedActors.Cli.Tests.MadeUpClinic;
 
@@ -52,6 +53,24 @@ public sealed class AdaptTests
         foreach (var file in (string[])["model.json", "own/model.json", "adaptation.json", "model-card.html"])
             Assert.That(File.ReadAllText(clinic.In($"ours/{file}")),
                 Does.Contain("patient data without differential privacy"), file);
+    }
+
+    [Test]
+    [Platform(Exclude = "Win")]
+    [UnsupportedOSPlatform("windows")]
+    public void Only_their_owner_can_read_an_adapted_model_and_a_table_of_predictions()
+    {
+        using var clinic = new MadeUpClinic();
+        var model = Train(clinic, Logistic);
+        var ours = clinic.Write("ours.csv", clinic.Draw("ulm", 100, (x, _) => x));
+
+        Run("adapt", model, "--data", ours, "--out", clinic.In("ours"));
+        Run("predict", model, "--data", ours, "--out", clinic.In("ours/answers.csv"));
+
+        var files = Directory.GetFiles(clinic.In("ours"), "*", SearchOption.AllDirectories);
+        Assert.That(files.Select(Path.GetFileName), Is.SupersetOf((string[])["model.onnx", "answers.csv"]));
+        foreach (var file in files)
+            Assert.That(File.GetUnixFileMode(file), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite), file);
     }
 
     // With 30 inputs and 30 patients, a model that had seen another row of a patient would know her outcome.

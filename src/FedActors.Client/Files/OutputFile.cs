@@ -36,12 +36,13 @@ public static class OutputFile
         file.Write(text);
     }
 
+    /// <param name="hasPatientData">If so, only its owner can read a new file.</param>
     /// <exception cref="FaultException">FA-3001: the file cannot be written.</exception>
-    public static StreamWriter Create(string path)
+    public static StreamWriter Create(string path, bool hasPatientData = false)
     {
         try
         {
-            return new StreamWriter(path);
+            return hasPatientData ? new StreamWriter(PrivateFile.Overwrite(path)) : new StreamWriter(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

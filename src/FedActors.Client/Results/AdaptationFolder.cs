@@ -77,10 +77,11 @@ public sealed class AdaptationFolder
     {
         // The summary comes first, because it marks the folder as that of an adaptation.
         var folder = _adapted.Take();
-        folder.WriteText(SummaryFile, $"{Describe(adaptation.Summary).ToJsonString(MetricsJson.Indented)}\n");
+        var summary = Describe(adaptation.Summary).ToJsonString(MetricsJson.Indented);
+        folder.WriteText(SummaryFile, $"{summary}\n", isPrivate: true);
         folder.WriteModel(adaptation.Adapted);
         _own.Take().WriteModel(adaptation.Own);
-        folder.WriteText(Path.GetFileName(Card), PageRenderer.Render(adaptation));
+        folder.WriteText(Path.GetFileName(Card), PageRenderer.Render(adaptation), isPrivate: true);
     }
 
     private string Locate(string name) => Path.Combine(_path, name);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Client.Files;
+using FedActors.Infrastructure.Storage;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -74,7 +75,7 @@ public sealed class NetworkPredictor(TrainedModel model, ImmutableArray<string> 
             // An interrupted command has written masks, but no table that lists them.
             OutputFile.RequireOwn(path, force, () => File.ReadAllBytes(path).SequenceEqual(file.Content)
                 || earlierTable.Value.Contains(Path.GetFileName(path), StringComparison.Ordinal));
-            OutputFile.Write(path, () => File.WriteAllBytes(path, file.Content));
+            OutputFile.Write(path, () => PrivateFile.ReplaceShared(path, file.Content));
             names[row] = Path.GetFileName(path);
         }
         return names;

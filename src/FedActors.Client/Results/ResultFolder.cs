@@ -5,6 +5,7 @@ using FedActors.Client.Faults;
 using FedActors.Client.Files;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
+using FedActors.Infrastructure.Storage;
 using FedActors.Learning.Export;
 using FedActors.Learning.Newton;
 using FedActors.Protocol.Cryptography;
@@ -100,15 +101,15 @@ public sealed class ResultFolder(string path)
         Write("rounds.jsonl", Encoding.UTF8.GetBytes(FormatRounds(rounds)));
     }
 
-    /// <summary>Writes a model in all its formats.</summary>
+    /// <summary>Writes a model in all its formats. If it contains patient data, only its owner can read it.</summary>
     /// <exception cref="FaultException">FA-3001: a file could not be written.</exception>
     public void WriteModel(TrainedModel model)
     {
-        Write("model.json", model.ToJson());
-        Write("model.safetensors", model.WriteSafetensors);
+        Write("model.json", model.ToJson(), model.ContainsPatientData);
+        Write("model.safetensors", model.WriteSafetensors, model.ContainsPatientData);
         // Only a program or the runner of networks can compute the other models.
         if (model.Metadata is { Script: null, Network: null })
-            Write("model.onnx", OnnxFile.Export(model));
+            Write("model.onnx", OnnxFile.Export(model), model.ContainsPatientData);
     }
 
     /// <summary>Writes <c>result.json</c>, its tables as CSV, its figures as SVG, and the model of a regression.
@@ -340,7 +341,8 @@ public sealed class ResultFolder(string path)
     }
 
     /// <exception cref="FaultException">FA-3001: the file could not be written.</exception>
-    internal void WriteText(string name, string text) => Write(name, Encoding.UTF8.GetBytes(text));
+    internal void WriteText(string name, string text, bool isPrivate = false) =>
+        Write(name, Encoding.UTF8.GetBytes(text), isPrivate);
 
     internal static string GetFileName(Figure figure) => $"{figure.Name}.svg";
 
@@ -360,16 +362,18 @@ public sealed class ResultFolder(string path)
     private string GetPath(string name) => Path.Combine(path, name);
 
     /// <summary>Writes a file completely or not at all, and creates the folder if necessary.</summary>
-    internal void Write(string name, byte[] content) => Write(name, file => file.Write(content));
+    /// <param name="isPrivate">Whether only its owner may read the file.</param>
+    internal void Write(string name, byte[] content, bool isPrivate = false) =>
+        Write(name, file => file.Write(content), isPrivate);
 
-    private void Write(string name, Action<Stream> write)
+    private void Write(string name, Action<Stream> write, bool isPrivate)
     {
         // The temporary file is in the same folder, because a rename is atomic only there.
         var temporary = GetPath($".{name}.{Environment.ProcessId}.tmp");
         try
         {
             Directory.CreateDirectory(path);
-            using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
+            using (var file = isPrivate ? PrivateFile.Overwrite(temporary) : File.Create(temporary))
             {
                 write(file);
                 file.Flush(flushToDisk: true);

@@ -147,7 +147,7 @@ public sealed class TablePredictor
         RequireOwn(path, force);
         var table = ReadAsWritten();
         var maskFiles = HasMasks ? await Network!.WriteMasksAsync(path, force, _cancellationToken) : null;
-        await using var file = OutputFile.Create(path);
+        await using var file = OutputFile.Create(path, hasPatientData: true);
         WriteCsv(file, table, maskFiles);
     }
 

@@ -19,19 +19,18 @@ public static class PrivateFile
 
     /// <summary>Creates a new file for reading and writing.</summary>
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
-    public static FileStream Create(string path)
+    public static FileStream Create(string path) => Open(path, new FileStreamOptions
     {
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.ReadWrite,
-            Share = FileShare.ReadWrite,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = OwnerOnly;
-        return new FileStream(path, options);
-    }
+        Mode = FileMode.CreateNew,
+        Access = FileAccess.ReadWrite,
+        Share = FileShare.ReadWrite,
+        BufferSize = 0,
+    });
+
+    /// <summary>Opens a file to replace its content. An existing file, device or pipe keeps its mode.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public static FileStream Overwrite(string path) =>
+        Open(path, new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write });
 
     /// <summary>
     /// Creates an empty file, or restricts an existing one to its owner. Later writes keep this mode. SQLite also uses
@@ -161,6 +160,13 @@ public static class PrivateFile
             throw new FaultException(
                 new Fault(InfrastructureFaults.KeyUnreadable, "The private key cannot be read.", path, fix));
         }
+    }
+
+    private static FileStream Open(string path, FileStreamOptions options)
+    {
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = OwnerOnly;
+        return new FileStream(path, options);
     }
 
     private static void CloseToOthers(string path, UnixFileMode mode)
