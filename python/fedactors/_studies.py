@@ -194,6 +194,7 @@ class Analyses(ABC):
         target: str | Mask | Section | Sequence[str] | None = None,
         inputs: _networks.Inputs | None = None,
         prediction: str | None = None,
+        compare_with: Model | str | None = None,
         where: str | None = None,
         epsilon: float | None = None,
         privacy: Section | None = None,
@@ -205,6 +206,7 @@ class Analyses(ABC):
         :param target: The true outcome, for a module or a score.
         :param inputs: A module's inputs, as in ``train``. It receives table columns unscaled.
         :param prediction: The column with the score, if you give no model.
+        :param compare_with: A second result or score. The table ``model-comparison`` has the paired difference.
         :param where: Selects patients, as in ``"age >= 65 & sex == 'F'"``.
         :param epsilon: The privacy budget. Without it, the job has no differential privacy.
         :param privacy: Further privacy settings, such as ``{"delta": 1e-7}``.
@@ -216,6 +218,7 @@ class Analyses(ABC):
             target=target,
             inputs=inputs,
             prediction=prediction,
+            compare_with={"from": compare_with.folder} if isinstance(compare_with, Model) else compare_with,
             where=where,
             epsilon=epsilon,
             privacy=privacy,

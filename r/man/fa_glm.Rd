@@ -39,7 +39,7 @@ fa_run(job, study)
   \item{target}{The column that the model learns to predict, or a formula.}
   \item{model}{For \code{fa_train}: a kind such as \code{"softmax"}, or the job's whole section \code{model} as a list.
     For \code{fa_validate}: the result whose model to evaluate. To evaluate a risk score instead, give \code{target} and
-    \code{prediction}.}
+    \code{prediction}. To test the paired difference from a second result or score, give it as \code{compare_with}.}
   \item{job}{A list with the keys of a job, or the path of a job file.}
 }
 \details{

@@ -51,6 +51,9 @@ internal sealed class AnalysisSettingsReader
     /// <summary>The model that a validation names in <c>model.from</c> or <c>model.file</c>; otherwise null.</summary>
     public ModelFolder? EvaluatedModelFolder { get; private set; }
 
+    /// <summary>The model that a validation names in <c>compare-with.from</c>; otherwise null.</summary>
+    public ModelFolder? ComparedModelFolder { get; private set; }
+
     /// <summary>Whether a script trains or tests the model.</summary>
     public bool RunsScript { get; private set; }
 
@@ -65,8 +68,11 @@ internal sealed class AnalysisSettingsReader
         _settingReader.ListChoices = analysis.ListChoices;
         if (EvaluatesFinishedModel(analysis) && job.Section("model").Has(FileKey))
             EvaluatedModelFolder = ReadExternalNetwork(job, job.Section("model"));
+        if (EvaluatesFinishedModel(analysis) && job.HasSection(ValidateSettings.CompareKey))
+            ComparedModelFolder = ReadComparedModel(job.Section(ValidateSettings.CompareKey));
         var settings = _settingReader.Read(analysis.SettingsType, job);
-        return EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
+        settings = EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
+        return ComparedModelFolder?.AddAsSecond(settings, job.Section(ValidateSettings.CompareKey)) ?? settings;
     }
 
     private static bool EvaluatesFinishedModel(AnalysisKind analysis) =>
@@ -85,6 +91,14 @@ internal sealed class AnalysisSettingsReader
         var better = section.OneOf("better", ["higher", "lower"]);
         section.ReportUnknownKeys();
         return new Metric(name, minimum, maximum, IsHigherBetter: better == "higher");
+    }
+
+    private ModelFolder? ReadComparedModel(HoconReader section)
+    {
+        _settingReader.SkippedKeys.Add(section.GetPath());
+        section.Text(ModelFolder.Key);
+        section.ReportUnknownKeys();
+        return section.IsFaulty(ModelFolder.Key) ? null : ModelFolder.Read(section, mayBePlanned: false);
     }
 
     private IStartSection ReadModel(IStartSection model, HoconReader section)

@@ -70,6 +70,9 @@ public sealed class JobFile
     /// <summary>What <c>model.from</c> names; null if the job has no such key.</summary>
     internal ModelFolder? Finished => _reader.AnalysisReader.EvaluatedModelFolder;
 
+    /// <summary>What <c>compare-with.from</c> names; null if the job has no such key.</summary>
+    internal ModelFolder? Compared => _reader.AnalysisReader.ComparedModelFolder;
+
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
 

@@ -130,10 +130,11 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         try
         {
             var evaluatedModel = AnalysisReader.EvaluatedModelFolder?.Model;
+            var comparedModel = AnalysisReader.ComparedModelFolder?.Model;
             var design = evaluatedModel?.Metadata?.Design ?? ModelDesign.None;
-            var variables =
-                UsedVariables.List(job, catalog, [.. study?.Variables ?? [], .. evaluatedModel?.Variables ?? []],
-                design.ListColumns().Union(design.Inputs));
+            var ofModels = (evaluatedModel?.Variables ?? []).Union(comparedModel?.Variables ?? []);
+            var variables = UsedVariables.List(
+                job, catalog, [.. study?.Variables ?? [], .. ofModels], design.ListColumns().Union(design.Inputs));
             return job with { Settings = job.Settings with { Variables = variables } };
         }
         // The job's analysis reports this fault.

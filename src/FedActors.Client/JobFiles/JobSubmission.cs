@@ -31,8 +31,9 @@ internal sealed record JobSubmission(CompiledJob Compiled)
             job = job with { Settings = job.Settings with { Dataset = study.Dataset } };
         job = job with { Terms = job.Terms with { Study = study.Name } };
         var compiled = file.Check(job, study.ListHospitalNames()).Compiled;
+        var showsSecond = file.Compared is not null;
         if (file.Finished?.Conceal(job, federation) is { } named)
-            return new JobSubmission(file.Check(named, study.ListHospitalNames()).Compiled);
-        return new JobSubmission(compiled) { ShowsModel = file.Finished is { PlannedJob: null } };
+            return new JobSubmission(file.Check(named, study.ListHospitalNames()).Compiled) { ShowsModel = showsSecond };
+        return new JobSubmission(compiled) { ShowsModel = showsSecond || file.Finished is { PlannedJob: null } };
     }
 }

@@ -37,8 +37,9 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         };
 
     /// <param name="model">The section <c>job.model</c>.</param>
+    /// <param name="mayBePlanned">Whether the key could have named a planned job instead.</param>
     /// <exception cref="FaultException">FA-4008: there is no such result, or it has no model.</exception>
-    public static ModelFolder Read(HoconReader model)
+    public static ModelFolder Read(HoconReader model, bool mayBePlanned = true)
     {
         var folder = model.FilePath(Key);
         try
@@ -51,15 +52,21 @@ internal sealed record ModelFolder(FinishedModel Model, ResultClaim? Origin)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException || IsDamage(e))
         {
+            var ofPlans = mayBePlanned
+                ? "In a study's plan, you can also specify another job of the plan."
+                : "To compare with a planned job, run that job first.";
             throw new FaultException(new Fault(JobFaults.NoModelToStartFrom,
                 $"'{folder}' does not contain a readable result.", Locate(model),
                 "Specify the folder that 'simulate' or 'job run' wrote. A relative path starts from the job file's "
-                + "folder. In a study's plan, you can also specify another job of the plan."));
+                + $"folder. {ofPlans}"));
         }
     }
 
     /// <inheritdoc cref="FinishedModel.AddTo"/>
     public object AddTo(object own, HoconReader model) => NameKey(model, () => Model.AddTo(own));
+
+    /// <inheritdoc cref="FinishedModel.AddAsSecond"/>
+    public object AddAsSecond(object own, HoconReader section) => NameKey(section, () => Model.AddAsSecond(own));
 
     /// <summary>The job without this model's numbers, if the hospitals have them. Otherwise null.</summary>
     /// <remarks>Only files of this machine decide it. If a reply of the hub did, a lie would get the model.</remarks>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Infrastructure.Hocon;
+using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -95,6 +96,13 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
                 $"{source.Path}: job.{JobSource.ModelKey}",
                 "Plan the job that fits the model, and specify it in model.from. In Python or R, add the evaluated "
                     + "result to the plan's jobs. To evaluate the fixed model on purpose, propose a study file."));
+        if (file.Compared is { IsSimulated: true })
+            OnSimulatedModel?.Invoke(new Fault(JobFaults.NoModelToStartFrom,
+                $"Job '{source.FindName()}' would compare with the fixed model of a simulation instead of a model from "
+                    + "this study.",
+                $"{source.Path}: job.{ValidateSettings.CompareKey}",
+                "Run the job that fits the second model first, and then compare with its result. To compare with the "
+                    + "fixed model on purpose, propose a study file."));
         return JobSubmission.Prepare(file, soFar).Compiled;
     }
 

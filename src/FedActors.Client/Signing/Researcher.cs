@@ -105,7 +105,7 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         foreach (var note in file.ListNotes())
             progress.Note(note);
         var submission = JobSubmission.Prepare(file, study.Plan, study.Signed.Federation);
-        if (file.Finished is { IsSimulated: true })
+        if (file.Finished is { IsSimulated: true } || file.Compared is { IsSimulated: true })
             progress.Note("The job evaluates the fixed model of a simulation instead of a model from this study.");
         if (submission.ShowsModel)
             progress.Note("The job uploads a model from this machine, which the hub can read.");

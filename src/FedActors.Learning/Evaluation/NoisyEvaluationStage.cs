@@ -6,7 +6,6 @@ using FedActors.Learning.Trainers;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Statistics.Inference;
-using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
@@ -33,7 +32,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
     public IAnalysis Compose()
     {
         var hasTest = plan.IsDecided && plan.MayEvaluateWithNoise;
-        var sums = new RepeatedSum(DescribeLimits, CreateSumStep)
+        var sums = new NoisyEvaluationSums(DescribeLimits, state => Plan(plan, state), CreateSumStep)
         {
             MaxVectorLengths = new(hasTest ? PrivateEvaluation.GetMaxLengths(plan.Goal, plan.Subgroups) : 0),
         };
@@ -55,7 +54,7 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
                     scale.Centre,
                     LargestError = NoisyNumberEvaluation.CapInMeanDeviations * scale.Spread
                 };
-        return new PrivateEvaluation(plan.Goal, outcome, plan.Subgroups);
+        return new PrivateEvaluation(plan.Goal, outcome, plan.Subgroups, EvaluationProgress.Read(state));
     }
 
     private static double CountRequiredPatients(TrainingPlan plan, PrivateEvaluation test) =>
@@ -65,22 +64,22 @@ internal sealed class NoisyEvaluationStage(TrainingPlan plan)
         "patient counts and errors for the test set, with differential privacy", Budget.EvaluationSums,
         Budget.PartsPerEvaluation);
 
-    private SumStep? CreateSumStep(AnalysisState state)
+    private SumStep? CreateSumStep(AnalysisState state, Func<EvaluationRequest> request)
     {
         if (!HeldOutEvaluationDecision.Read(state))
             return null;
-        var test = Plan(plan, state);
-        var question = ModelQuestion.CreateEvaluation(EstimatedFeatures.Complete(plan, state), state.Weights, test);
+        var completed = EstimatedFeatures.Complete(plan, state);
+        var question = ModelQuestion.CreateEvaluation(completed, state.Weights, request());
         var step = plan.Ask(state, "evaluate", Budget.PartsPerEvaluation, question, PatientSets.HeldOut);
         return step with { EarlyEnd = new EarlyEnd("evaluation sums", state.Sums, Budget.EvaluationSums) };
     }
 
     private JobResult Publish(AnalysisState state, JobResult result)
     {
-        if (RepeatedSum.Read(state) is not { } found)
+        if (EvaluationProgress.Read(state).Metrics is not { } found)
             return ExplainMissingEvaluation(state, result);
         var test = Plan(plan, state);
-        result = test.Publish(found.Values, found.Noise, result).Explain("The held-out patients were not used for "
+        result = test.Publish(result).Explain("The held-out patients were not used for "
             + "training, so the evaluation had its own budget. No patient's privacy loss exceeds the job's epsilon "
             + "(parallel composition).");
         result = WarnOfUnevaluated(result, state.Find<HeldOutCounts>()!, test.BoundCountNoise(found.Noise));

@@ -28,7 +28,7 @@ internal sealed record ModelQuestion(TrainingPlan Plan, int Length, Func<IPatien
     public NetworkCall? Call { get; init; }
 
     /// <summary>Creates the query that evaluates these weights.</summary>
-    public static ModelQuestion CreateEvaluation(TrainingPlan plan, GlobalModel weights, PrivateEvaluation test)
+    public static ModelQuestion CreateEvaluation(TrainingPlan plan, GlobalModel weights, EvaluationRequest test)
     {
         var question = CreateForPredictions(plan, weights, test.Length, test.CreateQuery);
         return question.Call is null ? question with { EvaluatedModel = weights } : question;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
@@ -116,6 +117,24 @@ public sealed class FinishedModel
             PredictionColumns = [.. score.Columns],
             Baseline = score.Baseline,
             Classes = score.Classes,
+        };
+    }
+
+    /// <summary>A job's own settings with this model as the expression of <c>compare-with</c>.</summary>
+    /// <exception cref="FaultException">FA-4008: the model is no single expression.</exception>
+    public object AddAsSecond(object own)
+    {
+        var settings = (ValidateSettings)own;
+        if (_score is { Classes: null } score)
+            return settings with { CompareWith = score.Prediction, ComparedColumns = score.Columns };
+        if (_model is null || new ModelExpression(_model) is not { CanWrite: true } expression)
+            throw Refuse("The second model must be a regression or a small perceptron, with one output.",
+                "Specify a network or a large perceptron in model.from, and the simpler model here. To compare models "
+                + "of several classes, validate each in its own job.");
+        return settings with
+        {
+            CompareWith = expression.Write(Weights!.As(_model.Layout).Read(0, _model.Layout.Length)),
+            ComparedColumns = [.. _model.Design.Columns.Select(ColumnSemantics.Of)],
         };
     }
 

@@ -16,6 +16,9 @@ public sealed record ValidateSettings
     /// <summary>The key of <see cref="Subgroups"/>.</summary>
     public const string SubgroupsKey = "subgroups";
 
+    /// <summary>The key of <see cref="CompareWith"/>.</summary>
+    public const string CompareKey = "compare-with";
+
     /// <summary>The <see cref="Thresholds"/> of a job that lists none.</summary>
     public static readonly ImmutableArray<double> DefaultThresholds =
         [0.01, 0.02, .. Enumerable.Range(1, 19).Select(k => k / 20.0)];
@@ -30,6 +33,12 @@ public sealed record ValidateSettings
         Example = "\"plogis(-5 + 0.04 * age)\"")]
     [Caption("Prediction", SettingText.Expression)]
     public string? Prediction { get; init; }
+
+    [Setting("A second prediction for the same patients, written like prediction. For a finished model, write "
+        + "compare-with.from = RESULT-FOLDER. The table model-comparison has the paired difference.",
+        Example = "\"plogis(-4 + 0.03 * age)\"")]
+    [Caption("Compared with", SettingText.Expression)]
+    public string? CompareWith { get; init; }
 
     [Setting("The risks at which the result gives the net benefit, with up to three decimals. Defaults to 0.01, "
         + "0.02, and each multiple of 0.05.", Example = "[0.1, 0.2]", Maximum = 1)]
@@ -46,7 +55,11 @@ public sealed record ValidateSettings
     [Caption("The model expects")]
     public ImmutableArray<ColumnSemantics> PredictionColumns { get; init; } = [];
 
-    /// <summary>The <see cref="Score.Baseline"/> of that regression.</summary>
+    /// <summary>The same for the model that <c>compare-with.from</c> names.</summary>
+    [Caption("The compared model expects")]
+    public ImmutableArray<ColumnSemantics>? ComparedColumns { get; init; }
+
+    /// <summary>The <see cref="Score.Baseline"/> of the regression that <c>model.from</c> names.</summary>
     public BaselineHazard? Baseline { get; init; }
 
     /// <summary>The <see cref="Score.Classes"/> of that regression.</summary>

@@ -63,6 +63,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public EvaluationSubgroups Subgroups => _job.Subgroups;
 
+    public double TypicalScore => _describedModel.Baseline?.Centre ?? 0;
+
     public IJobModel Model => _job;
 
     public IWarmStart WarmStart => this;
@@ -108,9 +110,8 @@ internal sealed class ValidatedModel : IValidationSubject, IWarmStart
 
     public QueryColumns DeclareColumns() => ModelQuestion.DeclareColumns(_job);
 
-    public PrivateQuestion CreateQuestion(
-        AnalysisState state, PrivateEvaluation evaluationSettings, QueryColumns columns) =>
-        ModelQuestion.CreateEvaluation(_job, state.Weights, evaluationSettings) with { Columns = columns };
+    public PrivateQuestion CreateQuestion(AnalysisState state, EvaluationRequest test, QueryColumns columns) =>
+        ModelQuestion.CreateEvaluation(_job, state.Weights, test) with { Columns = columns };
 
     public ValueRange RequireRanges()
     {

@@ -91,9 +91,15 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
 
     public EvaluationSubgroups Subgroups { get; }
 
+    public double TypicalScore => _baseline?.Centre ?? GuessCentre(_predictions[0]);
+
     public AnalysisLimits Limits => new(MaxRounds: 0) { Work = ["evaluates a prediction"] };
 
     private IEnumerable<string> TargetColumns => (_survival?.Values ?? [_target]).SelectMany(value => value.Columns);
+
+    /// <summary>The middle of the range that the dictionary allows; 0 if it has none.</summary>
+    public static double GuessCentre(Expression score) =>
+        score.Range is { IsBounded: true } range ? range.Low / 2 + range.High / 2 : 0;
 
     public string? Inherit(JobResult earlier)
     {
@@ -122,9 +128,7 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         selection.Event = _target;
         selection.AddValueRule(_target.ToCondition(value => value is not (0 or 1)), "target",
             $"The target '{_target.Name}' has values other than 0 and 1.", "Correct the dictionary.");
-        selection.AddValueRule(_predictions[0].ToCondition(risk => risk is < 0 or > 1), "prediction",
-            "The target is yes or no, but some predictions are not between 0 and 1.",
-            "Provide a risk. Write plogis(...) around a linear predictor, and divide a percentage by 100.");
+        RiskRules.AddTo(selection, _predictions[0], "prediction");
     }
 
     public Predictor CreatePredictor(AnalysisState state, Selection selection) => (patients, _) =>
@@ -140,16 +144,14 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         Values = [.. Subgroups.BindLevelIndices(), .. _predictions],
     };
 
-    public PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation test, QueryColumns columns) =>
+    public PrivateQuestion CreateQuestion(AnalysisState state, EvaluationRequest test, QueryColumns columns) =>
         new(columns, test.Length, () => test.CreateQuery(new GivenPrediction(_predictions.Length, !_classes.IsEmpty)));
 
     public ValueRange RequireRanges()
     {
-        if (Outcome == OutcomeKind.Binary && !_predictions[0].Range.IsWithin(ValueRange.YesOrNo))
-            throw SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, "prediction",
-                "The target is yes or no, but the dictionary allows predictions that are not between 0 and 1.",
-                "Write plogis(...) around a linear predictor, or declare the column's range.");
-        return NoisyCohort.RequireRange(_target, "target");
+        if (Outcome == OutcomeKind.Binary)
+            RiskRules.RequireRange(_predictions[0], "prediction");
+        return _survival is null ? NoisyCohort.RequireRange(_target, "target") : ValueRange.YesOrNo;
     }
 
     public JobResult Finish(AnalysisState state, JobResult result)
@@ -232,8 +234,8 @@ internal sealed class ValidatedScore : IValidationSubject, IWarmStart
         return Outcome == OutcomeKind.Binary ? Outcomes.Binary(labels) : Outcomes.Real(labels);
     }
 
-    // An undeclared column is no fault here, because the job may name another target.
-    private static void RequireSameMeaning(ImmutableArray<ColumnSemantics> columnSemantics, DataDictionary dictionary)
+    /// <summary>An undeclared column is no fault here, because the job may name another target.</summary>
+    public static void RequireSameMeaning(ImmutableArray<ColumnSemantics> columnSemantics, DataDictionary dictionary)
     {
         foreach (var semantics in columnSemantics)
         {

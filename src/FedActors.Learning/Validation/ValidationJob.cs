@@ -6,6 +6,7 @@ using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Evaluation.Comparison;
 using FedActors.Statistics.Evaluation.Continuous;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Evaluation.Noisy;
@@ -28,6 +29,7 @@ internal sealed class ValidationJob
     private readonly ValidateSettings _settings;
     private readonly ValidationGoal _evaluation;
     private readonly IValidationSubject _subject;
+    private readonly SecondPrediction? _second;
     private readonly Selection _selection = new();
     private readonly double[] _decisionThresholds;
 
@@ -45,13 +47,15 @@ internal sealed class ValidationJob
             ? new ValidatedScore(settings, job)
             : new ValidatedModel(settings, job);
         _subject.AddTo(_selection);
+        _second = settings.CompareWith is null ? null : new SecondPrediction(settings, job, _subject);
+        _second?.AddTo(_selection);
         if (settings.Thresholds is not null && _subject.Outcome != OutcomeKind.Binary)
             throw SettingFault.Forbid("thresholds", "the target is not yes or no");
         _decisionThresholds = ReadDecisionThresholds(settings.Thresholds);
     }
 
     public AnalysisSequence CreatePrivateAnalysis() =>
-        new(new NoisyValidation(_settings, _job, _subject, _selection).ListParts().Append(DeclareSubgroups()));
+        new(new NoisyValidation(_settings, _job, _subject, _second, _selection).ListParts().Concat(Declare()));
 
     public AnalysisSequence CreateAnalysis()
     {
@@ -64,10 +68,10 @@ internal sealed class ValidationJob
     {
         yield return new DataCheckStage(_job, cohort);
         yield return _subject;
-        yield return DeclareSubgroups();
+        yield return new AnalysisSequence(Declare());
         if (_subject.Outcome != OutcomeKind.Nothing)
         {
-            yield return new OutcomeRangeStage(_job, state => _subject.CreatePredictor(state, _selection));
+            yield return new OutcomeRangeStage(_job, CreatePredictor);
             yield return new PredictionEvaluationStage(_job, CreateModel, FindObstacle)
             {
                 MaxVectorLengths =
@@ -75,6 +79,8 @@ internal sealed class ValidationJob
             };
         }
 
+        if (_second is not null)
+            yield return new ComparisonStage(_job, _subject.Outcome, CreateModel, _second.Value);
         if (_subject.TrainedJob is { Model.IsBuiltIn: false })
             yield return new PublicationStage(new AnalysisLimits(MaxRounds: 0),
                 (state, result) => FinalPredictions.WarnOfUnevaluated(result, state, cohort.Read(state).Used));
@@ -91,15 +97,26 @@ internal sealed class ValidationJob
         };
     }
 
-    private PublicationStage DeclareSubgroups() =>
-        new(_subject.Subgroups.Limits, (_, result) => _subject.Subgroups.AddLabels(result));
+    private IEnumerable<IAnalysis> Declare()
+    {
+        yield return new PublicationStage(
+            _subject.Subgroups.Limits, (_, result) => _subject.Subgroups.AddLabels(result));
+        if (_second is not null)
+            yield return new PublicationStage(_second.Limits, (_, result) => _second.Explain(result));
+    }
+
+    private Predictor CreatePredictor(AnalysisState state)
+    {
+        var predict = _subject.CreatePredictor(state, _selection);
+        return _second?.Restrict(predict) ?? predict;
+    }
 
     private static string? FindObstacle(AnalysisState state, EvaluationSums? sums) =>
         PredictionEvaluationStage.DescribeFailures(sums?.Failures, "Its predictions are not finite.");
 
     private EvaluatedModel CreateModel(AnalysisState state)
     {
-        var predict = _subject.CreatePredictor(state, _selection);
+        var predict = CreatePredictor(state);
         // A script without a target has only custom metrics.
         if (state.Find<OutcomeRanges>() is not { } ranges)
             return new EvaluatedModel(predict, _subject.Goal);
@@ -140,6 +157,9 @@ internal interface IValidationSubject : IAnalysis
 
     EvaluationSubgroups Subgroups { get; }
 
+    /// <summary>For survival: where its scores may lie, before any sum.</summary>
+    double TypicalScore { get; }
+
     /// <summary>Null if the prediction is an expression.</summary>
     TrainingPlan? TrainedJob { get; }
 
@@ -152,7 +172,7 @@ internal interface IValidationSubject : IAnalysis
     QueryColumns DeclareColumns();
 
     /// <summary>For a job with differential privacy: the question of its evaluation.</summary>
-    PrivateQuestion CreateQuestion(AnalysisState state, PrivateEvaluation test, QueryColumns columns);
+    PrivateQuestion CreateQuestion(AnalysisState state, EvaluationRequest test, QueryColumns columns);
 
     /// <summary>For a job with differential privacy: the range of the target, in the units of the
     /// predictions.</summary>

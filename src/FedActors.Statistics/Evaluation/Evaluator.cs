@@ -17,7 +17,7 @@ namespace FedActors.Statistics.Evaluation;
 //  Interim:       one sum between two rounds of training, with the histogram and the ratios. It gives no intervals.
 //  At the end:    two sums. A histogram ranks each row. Then follow the ratios with their variances, and the outcomes
 //                 in groups of similar scores.
-//  With DP:       one sum, to which each patient adds a vector of length at most 1. See NoisyEvaluation.
+//  With DP:       each patient adds a vector of length at most 1 to each sum. See NoisyEvaluationSums.
 //  Bins:     equal parts of z / (1 + |z|), where z is the score's distance from a typical score. 1,024 bins are 0.002
 //            wide at z = 0, and 0.03 at z = 3.
 //  Error:    rows in one bin count as tied. The AUROC is off by at most half the share of such pairs.

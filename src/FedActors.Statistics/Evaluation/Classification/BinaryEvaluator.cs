@@ -80,8 +80,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         AccumulateCalibration(rows, bins, GroupBins(histogram), vector, CalibrationOffset);
     }
 
-    public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
-        new NoisyRiskEvaluation(outcome.Patients, outcome.Threshold, outcome.Noise);
+    public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) => new NoisyRiskEvaluation(outcome);
 
     internal override JobResult Publish(double[] histogram, SumVector vector, JobResult result)
     {

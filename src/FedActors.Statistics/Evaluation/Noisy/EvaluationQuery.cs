@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Numerics;
+using FedActors.Statistics.Evaluation.Comparison;
+using FedActors.Statistics.Evaluation.NoisyRanks;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
@@ -20,6 +22,11 @@ public sealed record EvaluationQuery(
     IRowPredictor Predictor, NoisyEvaluation Overall, double OverallWeight, NoisyEvaluation ByLevel, double LevelWeight,
     ImmutableArray<int> Levels) : IPatientQuery
 {
+    /// <summary>Evaluates the second prediction at the end of the vector; null if the job ranks only one.</summary>
+    public NoisyEvaluation? Second { get; init; }
+
+    public double SecondWeight { get; init; }
+
     public int ScratchLength => Predictor.ScratchLength;
 
     public void Write(PatientRows patient, Span<double> vector)
@@ -39,6 +46,52 @@ public sealed record EvaluationQuery(
             ByLevel.Add(prediction, row.Outcome, row.Weight * LevelWeight, cells);
             start += Levels[k] * ByLevel.Length;
         }
+        Second?.Add(prediction[1..], row.Outcome, row.Weight * SecondWeight, vector[start..]);
+    }
+}
+
+/// <summary>Counts the patients in the cells of each scale. A row adds its weight, divided by the root of the number
+/// of scales, to one cell of each. So its vector is as long as its weight.</summary>
+/// <param name="Scales">One for each value of a prediction.</param>
+internal sealed record QuantileQuery(IRowPredictor Predictor, ImmutableArray<RankScale> Scales) : IPatientQuery
+{
+    public int ScratchLength => Predictor.ScratchLength;
+
+    public void Write(PatientRows patient, Span<double> vector)
+    {
+        foreach (var row in patient)
+        {
+            var values = Predictor.Predict(row, patient.Scratch);
+            for (var k = 0; k < Scales.Length; k++)
+                vector[k * RankScale.Cells + Scales[k].FindCell(values[k])] += row.Weight / Math.Sqrt(Scales.Length);
+        }
+    }
+}
+
+/// <summary>What a patient adds to the comparison of two predictions.</summary>
+internal sealed record DifferenceQuery(IRowPredictor Predictor, NoisyComparison Comparison) : IPatientQuery
+{
+    public int ScratchLength => Predictor.ScratchLength;
+
+    public void Write(PatientRows patient, Span<double> vector)
+    {
+        foreach (var row in patient)
+            Comparison.Add(Predictor.Predict(row, patient.Scratch), row.Outcome, row.Weight, vector);
+    }
+}
+
+/// <summary>A prediction of one number, followed by some values of its row.</summary>
+/// <param name="First">The place of the first of these values.</param>
+internal sealed record ExtendedPrediction(IRowPredictor Inner, int First, int Count) : IRowPredictor
+{
+    public int ScratchLength => Inner.ScratchLength + 1 + Count;
+
+    public ReadOnlySpan<double> Predict(PatientRow row, Span<double> scratch)
+    {
+        var values = scratch[Inner.ScratchLength..];
+        values[0] = Inner.Predict(row, scratch[..Inner.ScratchLength])[0];
+        row.Values.Slice(First, Count).CopyTo(values[1..]);
+        return values;
     }
 }
 

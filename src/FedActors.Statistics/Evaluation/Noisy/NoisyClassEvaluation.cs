@@ -35,7 +35,7 @@ internal sealed class NoisyClassEvaluation : NoisyEvaluation
         Patients = outcome.Patients.Sum();
         var histograms = outcome.Patients.Select(
             classPatients => new NoisyRiskHistogram(
-                Patients - classPatients, classPatients, threshold: null, outcome.Noise / TrueClassWeight));
+                Patients - classPatients, classPatients, outcome.Noise / TrueClassWeight));
         _histograms = [.. histograms];
         _starts = [ErrorsOffset + Classes];
         foreach (var histogram in _histograms)

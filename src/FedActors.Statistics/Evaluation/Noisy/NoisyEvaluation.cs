@@ -1,12 +1,15 @@
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Evaluation.NoisyRanks;
 using FedActors.Statistics.Inference;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
 
 /// <summary>What earlier noisy sums, or the dictionary, say about the outcomes.</summary>
-/// <param name="Patients">One count for each class. Yes or no has "no" first. A number has a single count.</param>
+/// <param name="Patients">One count for each class. Yes or no has "no" first, and survival the censored patients. A
+/// number has a single count.</param>
 /// <param name="Noise">The standard deviation that each total of the evaluation will have.</param>
 public sealed record NoisyOutcome(double[] Patients, double Noise)
 {
@@ -19,10 +22,23 @@ public sealed record NoisyOutcome(double[] Patients, double Noise)
     /// <summary>For a number: the largest error that counts, in the units of the model.</summary>
     public double LargestError { get; init; }
 
+    /// <summary>One for the model, and one for a prediction that it is compared with. For survival, each says where the
+    /// scores may lie.</summary>
+    public ImmutableArray<double> TypicalScores { get; init; } = [0];
+
+    /// <summary>For survival: all times are multiples of it; 0 if it is unknown.</summary>
+    public double TimeStep { get; init; }
+
+    /// <summary>For yes or no, and for survival: one for each prediction, and then one for the times.</summary>
+    internal ImmutableArray<RankScale> Scales { get; init; } = [];
+
+    /// <summary>For yes or no: the odds of the outcome.</summary>
+    internal double Odds => Math.Max(1, Patients[1]) / Math.Max(1, Patients[0]);
+
     /// <summary>The length of <see cref="Patients"/> for this target.</summary>
     public static int CountOutcomes(TargetPlan target) => target.Kind switch
     {
-        OutcomeKind.Binary => 2,
+        OutcomeKind.Binary or OutcomeKind.Survival => 2,
         OutcomeKind.Class => target.Classes.Length,
         _ => 1,
     };
@@ -41,6 +57,9 @@ public abstract class NoisyEvaluation
 
     /// <summary>The numbers in the sum.</summary>
     public abstract int Length { get; }
+
+    /// <summary>The largest <see cref="Length"/> with as many patients, whatever their quantiles are.</summary>
+    public virtual int MaxLength => Length;
 
     /// <summary>The patients that limit the test's precision, as the first sum has counted them.</summary>
     public abstract double Patients { get; }

@@ -8,6 +8,7 @@ using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation.BySubgroup;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Inference;
+using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Faults;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
@@ -87,6 +88,9 @@ public sealed class NoisyNumberEvaluation(double heldOut, double centre, double 
         vector[DistanceOffset] += weight * DistanceWeight * distance;
         vector[error > 1 ? ClippedCountOffset : UnclippedCountOffset] += weight * CountWeight;
     }
+
+    internal static NoisyEstimate CountPatients(double[] totals, double noise) => new(
+        ReadErrors(totals, noise).Patients, SamplingVariance: 0, 2 * noise * noise / (CountWeight * CountWeight));
 
     private static SquaredErrors ReadErrors(double[] totals, double noise)
     {

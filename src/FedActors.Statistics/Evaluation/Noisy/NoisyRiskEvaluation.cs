@@ -1,76 +1,51 @@
 //  A test with differential privacy for yes or no
-//      One histogram of the risks. One more number adds their errors.
+//      One RankTable of the risks, in which the threshold ends a bin. One more number adds their errors.
+//  Sensitivity:  an error lies between -1 and 1, and the squares of the two weights add up to 1.
 
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation.BySubgroup;
-using FedActors.Statistics.Evaluation.Classification;
 using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.NoisyRanks;
 using FedActors.Statistics.Inference;
 using FedActors.Statistics.NoisySums;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
 
-/// <param name="heldOut">The noisy counts of the evaluated patients, by outcome.</param>
-/// <param name="threshold">Null for the share of the outcome.</param>
-/// <param name="plannedNoise">The standard deviation that each total will have.</param>
-internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, double plannedNoise) : NoisyEvaluation
+/// <summary>Evaluates risks.</summary>
+internal sealed class NoisyRiskEvaluation(NoisyOutcome outcome) : NoisyRankEvaluation(
+    RankTable.ForRisks(outcome.Scales[0], outcome.Patients.Min() / outcome.Noise, FindLastNegative(outcome)),
+    TableWeight)
 {
-    // A row adds CellWeight to its cell, and its error times ErrorWeight. The squares add up to 1.
-    private const double CellWeight = 0.96;
+    private const double TableWeight = 0.96;
     private const double ErrorWeight = 0.28;
 
-    private readonly NoisyRiskHistogram _histogram = new(heldOut[0], heldOut[1], threshold, plannedNoise);
+    private readonly double _lastNegative = FindLastNegative(outcome);
 
-    public override int Length => _histogram.Cells + 1;
+    public override int Length => Table.Length + 1;
 
-    public override double Patients { get; } = heldOut.Min();
+    public override int MaxLength => RankTable.MaxRiskLength + 1;
+
+    public override double Patients { get; } = outcome.Patients.Min();
 
     public override double PatientsPerNoise => 15;
 
     public override string PatientsLabel => "held-out patients with each outcome";
 
-    private int Bins => _histogram.Bins;
+    private int Bins => Table.Scores.Count;
 
     public override void Add(ReadOnlySpan<double> prediction, double outcome, double weight, Span<double> vector)
     {
-        var risk = prediction[0];
-        vector[_histogram.FindCell(risk, isPositive: outcome == 1)] += weight * CellWeight;
-        vector[^1] += weight * ErrorWeight * (risk - outcome);
-    }
-
-    public override IEnumerable<PerformanceRow> Summarise(PerformanceRow group, double[] totals, double noise)
-    {
-        var cells = ReadCells(totals);
-        var cellNoise = noise / CellWeight;
-        var patients = cells.Sum();
-        if (!ExceedsNoise(patients, cellNoise * Math.Sqrt(cells.Length)))
-            return [group];
-        var row = group with { Patients = PublishedCount.Unrounded(Math.Round(patients)) };
-        var auroc = _histogram.EstimateAuroc(cells, cellNoise, cellNoise);
-        if (!auroc.ExceedsNoise)
-            return [row];
-        var events = cells[Bins..].Sum();
-        row = row with
-        {
-            Events = PublishedCount.Unrounded(Math.Round(events)),
-            ObservedRisk = ClampProportion(events / patients),
-            PredictedRisk = ClampProportion((events + totals[^1] / ErrorWeight) / patients),
-        };
-        return [AddAuroc(row, auroc)];
+        base.Add(prediction, outcome, weight, vector);
+        vector[^1] += weight * ErrorWeight * (prediction[0] - outcome);
     }
 
     public override JobResult Publish(double[] totals, double noise, JobResult result)
     {
-        var cells = ReadCells(totals);
-        var cellNoise = noise / CellWeight;
-        var ranks = new Ranks(cells);
-        var patients = cells.Sum();
-        var observed = ranks.Positives / patients;
-        var cut = _histogram.FindBin(_histogram.Threshold);
-        var alarms = cells[cut..Bins].Sum();
-        var found = cells[(Bins + cut)..].Sum();
-        var auroc = _histogram.EstimateAuroc(cells, cellNoise, cellNoise);
+        var cellNoise = GetCountNoise(noise);
+        var patients = CountPatients(totals, _ => true);
+        var observed = CountPatients(totals, entry => entry.IsEvent) / patients;
+        var auroc = EstimateConcordance(totals, noise);
         var metrics = new EvaluatedMetrics
         {
             N = (long)Math.Round(patients),
@@ -81,16 +56,16 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         };
         result = NoisyEstimate.AddNoiseTable(result, [new NamedEstimate("AUROC", auroc.Estimate)])
             .WithMetrics(metrics)
-            .Explain($"The metrics come from one noisy histogram with {Bins} risk bins. Patients in the same bin "
-                + "count as tied, which lowers the AUROC. The interval accounts for the noise, and its upper limit "
-                + "assumes the most favourable ordering of ties.")
-            .Add(RocCurvePoint.Curve.Write(TraceRoc(cells, ranks)))
-            .Add(CalibrationPoint.Curve.Write(TraceCalibration(cells, cellNoise, result.MinimumCount)));
+            .Explain($"The metrics come from one noisy histogram with {Bins} risk bins. Within a bin, the AUROC uses "
+                + "the mean ranks of the patients with and without the outcome. Its interval accounts for the noise.")
+            .Add(RocCurvePoint.Curve.Write(TraceRoc(totals)))
+            .Add(CalibrationPoint.Curve.Write(TraceCalibration(totals, cellNoise, result.MinimumCount)));
 
         if (!(auroc.Interval.Low > 0.5))
             result =
                 WarnOfChance(result, Invariant($"the interval of its AUROC extends down to {auroc.Interval.Low:0.00}"));
-        var flagged = alarms + found;
+        var cut = Table.Scores.FindBin(_lastNegative) + 1;
+        var flagged = CountPatients(totals, entry => entry.Bin >= cut);
         result = flagged < patients / 2
             ? WarnOfOneClass(result, flagged, cellNoise * Math.Sqrt(2 * (Bins - cut)))
             : WarnOfOneClass(result, patients - flagged, cellNoise * Math.Sqrt(2 * cut));
@@ -101,30 +76,53 @@ internal sealed class NoisyRiskEvaluation(double[] heldOut, double? threshold, d
         return MetricWarnings.WarnOfBias(result, metrics, patients, noiseOfRisk);
     }
 
-    private static double[] ReadCells(double[] totals) => Array.ConvertAll(totals[..^1], total => total / CellWeight);
+    // With fewer pairs, the AUROC could divide by 0.
+    public override bool CanShow(NoisyConcordance concordance) => concordance.SignalToNoise >= 2;
 
-    private IEnumerable<RocCurvePoint> TraceRoc(double[] cells, Ranks ranks)
+    protected override PerformanceRow AddFigures(PerformanceRow row, NoisyConcordance concordance, double[] totals)
+    {
+        var patients = CountPatients(totals, _ => true);
+        var events = CountPatients(totals, entry => entry.IsEvent);
+        return row with
+        {
+            ObservedRisk = ClampProportion(events / patients),
+            PredictedRisk = ClampProportion((events + totals[^1] / ErrorWeight) / patients),
+            Auroc = concordance.Value,
+            AurocLow = concordance.Interval.Low,
+            AurocHigh = concordance.Interval.High,
+        };
+    }
+
+    // The highest risk that is below the threshold.
+    private static double FindLastNegative(NoisyOutcome outcome) =>
+        Math.BitDecrement(outcome.Threshold ?? outcome.Odds / (1 + outcome.Odds));
+
+    private IEnumerable<RocCurvePoint> TraceRoc(double[] totals)
     {
         double alarms = 0, found = 0;
         for (var bin = Bins; bin >= 0; bin--)
         {
-            alarms = Math.Clamp(cells[bin..Bins].Sum() / ranks.Negatives, alarms, 1);
-            found = Math.Clamp(cells[(Bins + bin)..].Sum() / ranks.Positives, found, 1);
+            alarms = Math.Clamp(CountFrom(bin, isEvent: false) / CountFrom(0, isEvent: false), alarms, 1);
+            found = Math.Clamp(CountFrom(bin, isEvent: true) / CountFrom(0, isEvent: true), found, 1);
             yield return new(alarms, found);
         }
+
+        double CountFrom(int first, bool isEvent) =>
+            CountPatients(totals, entry => entry.Bin >= first && entry.IsEvent == isEvent);
     }
 
-    private IEnumerable<CalibrationPoint> TraceCalibration(double[] cells, double noise, int minimum)
+    private IEnumerable<CalibrationPoint> TraceCalibration(double[] totals, double noise, int minimum)
     {
-        for (var bin = 0; bin < Bins; bin++)
+        foreach (var bin in Enumerable.Range(0, Bins))
         {
-            var patients = cells[bin] + cells[Bins + bin];
+            var patients = CountPatients(totals, entry => entry.Bin == bin);
             if (patients < Math.Max(minimum, 2 * CriticalValue * noise))
                 continue;
-            var share = ClampProportion(cells[Bins + bin] / patients);
+            var share = ClampProportion(CountPatients(totals, entry => entry.Bin == bin && entry.IsEvent) / patients);
             var error = Math.Sqrt(patients * share * (1 - share) + noise * noise) / patients;
             var (low, high) = ClampProportionInterval(Interval.Wald(share, error));
-            yield return new((_histogram.Edges[bin] + _histogram.Edges[bin + 1]) / 2, share, low, high);
+            var position = AddUp(totals, RankSum.ScorePositions, entry => entry.Bin == bin) / patients;
+            yield return new(Table.Scores.EstimateMean(bin, position), share, low, high);
         }
     }
 }

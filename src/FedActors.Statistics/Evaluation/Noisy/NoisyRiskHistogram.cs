@@ -1,6 +1,6 @@
 //  A histogram of risks with noise
 //      Counts patients by outcome in eight ranges of the predicted risk. The ranges lie around the share of the
-//      outcome, and the threshold is one of their edges. Many patients divide each range further.
+//      outcome. Many patients divide each range further.
 //  Noise:    negative counts stay in all sums, so that the noise has the mean 0.
 
 using System.Collections.Immutable;
@@ -10,7 +10,7 @@ using FedActors.Statistics.NoisySums;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
 
-/// <summary>The cells for one outcome: the patients without it in each range, and then those with it.</summary>
+/// <summary>The cells for one class: the other patients in each range, and then those of the class.</summary>
 internal sealed class NoisyRiskHistogram
 {
     private const int MaxDivisions = 8;
@@ -22,17 +22,13 @@ internal sealed class NoisyRiskHistogram
     private static readonly double[] Odds = [1 / 16.0, 1 / 5.0, 1 / 2.0, 1, 2, 5, 16];
 
     /// <param name="negatives">An earlier noisy count of the patients without the outcome.</param>
-    /// <param name="threshold">Null for the share of the outcome.</param>
     /// <param name="plannedNoise">The standard deviation that each count will have.</param>
-    public NoisyRiskHistogram(double negatives, double positives, double? threshold, double plannedNoise)
+    public NoisyRiskHistogram(double negatives, double positives, double plannedNoise)
     {
         var divisions = Math.Min(negatives, positives) / (PatientsPerDivision * plannedNoise);
         var odds = Math.Max(1, positives) / Math.Max(1, negatives);
-        Threshold = threshold ?? odds / (1 + odds);
         Edges = ComputeEdges(odds, (int)Math.Clamp(divisions, 1, MaxDivisions));
     }
-
-    public double Threshold { get; }
 
     /// <summary>From 0 to 1. There is one more edge than bins.</summary>
     public ImmutableArray<double> Edges { get; }
@@ -71,11 +67,9 @@ internal sealed class NoisyRiskHistogram
         return new NoisyAuroc(estimate, Math.Max(0, ranks.LargestError), signalToNoise);
     }
 
-    private ImmutableArray<double> ComputeEdges(double odds, int divisions)
+    private static ImmutableArray<double> ComputeEdges(double odds, int divisions)
     {
         var inner = Array.ConvertAll(Odds, factor => factor * odds / (factor * odds + 1));
-        var nearest = inner.Index().MinBy(edge => Math.Abs(edge.Item - Threshold)).Index;
-        inner[nearest] = Threshold;
         double[] ends = [0, .. inner, 1];
         var starts = ends.Zip(ends.Skip(1)).SelectMany(range => Enumerable.Range(0, divisions)
             .Select(part => range.First + (range.Second - range.First) * part / divisions));

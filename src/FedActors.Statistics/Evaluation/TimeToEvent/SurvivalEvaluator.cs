@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation.Classification;
 using FedActors.Statistics.Evaluation.Measures;
+using FedActors.Statistics.Evaluation.Noisy;
 using FedActors.Statistics.Fits;
 
 namespace FedActors.Statistics.Evaluation.TimeToEvent;
@@ -15,7 +16,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     private const double MaxLoss = 35;
     private const int Steps = 200;
 
-    private static readonly string[] TertileNames = ["low", "middle", "high"];
+    internal static readonly string[] TertileNames = ["low", "middle", "high"];
 
     private readonly RiskCalibration? _calibration =
         goal.Baseline is { } baseline ? new RiskCalibration(baseline, TertileNames, first: Loss + 1) : null;
@@ -23,6 +24,9 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
     internal override int HistogramLength => Bins;
 
     internal override int MetricRatios => Loss + 1;
+
+    public override NoisyEvaluation CreateNoisyEvaluation(NoisyOutcome outcome) =>
+        new NoisySurvivalEvaluation(outcome, goal.Baseline);
 
     // For each third and each step of time: the rows at risk, and their events.
     internal override SumVector CreateSumVector() =>
