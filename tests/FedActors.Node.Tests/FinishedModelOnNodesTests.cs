@@ -1,6 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Protocol.Cryptography;
+using FedActors.Statistics.Evaluation.Comparison;
 
 namespace FedActors.Node.Tests;
 
@@ -60,13 +61,29 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
             .Where(Directory.Exists).SelectMany(Directory.GetFiles).Count(file => !Path.HasExtension(file));
     }
 
+    [Test]
+    public async Task A_second_model_travels_as_an_expression_while_the_first_is_only_named()
+    {
+        await StartAsync();
+        Propose("fit", "training.algorithm = newton", study: "explore { analyses = [validate], jobs = 1 }");
+        ApproveEverywhere();
+        Research($"job run {In("fit.conf")} --study trial --out {In("fit")}");
+
+        var job = WriteTest("test", "compare-with.from = fit");
+        var output = Research($"job run {job} --study trial --out {In("test")}");
+
+        Assert.That($"{output}", Does.Contain("which the hub can read"));
+        Assert.That(ComparisonRow.Table.Read(ReadResult("test")).Single().Difference, Is.Zero.Within(1e-6));
+    }
+
     private JobResult ReadResult(string job) => JobResult.Parse(File.ReadAllBytes(In($"{job}/result.json")));
 
-    private string WriteTest(string name)
+    private string WriteTest(string name, string keys = "")
     {
         File.WriteAllText(In($"{name}.conf"), $$"""
             job {
               name = {{name}}, analysis = validate, model.from = fit, dataset = ward, participation.attempts = 1
+              {{keys}}
               {{SmallFederation.Dictionary}}
             }
             """);

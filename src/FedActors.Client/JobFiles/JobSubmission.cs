@@ -32,8 +32,8 @@ internal sealed record JobSubmission(CompiledJob Compiled)
         job = job with { Terms = job.Terms with { Study = study.Name } };
         var compiled = file.Check(job, study.ListHospitalNames()).Compiled;
         var showsSecond = file.Compared is not null;
-        if (file.Finished?.Conceal(job, federation) is { } named)
-            return new JobSubmission(file.Check(named, study.ListHospitalNames()).Compiled) { ShowsModel = showsSecond };
-        return new JobSubmission(compiled) { ShowsModel = showsSecond || file.Finished is { PlannedJob: null } };
+        if (file.Finished?.Conceal(job, federation) is not { } named)
+            return new JobSubmission(compiled) { ShowsModel = showsSecond || file.Finished is { PlannedJob: null } };
+        return new JobSubmission(file.Check(named, study.ListHospitalNames()).Compiled) { ShowsModel = showsSecond };
     }
 }

@@ -56,8 +56,9 @@ internal sealed class ModelExpression(ModelPlan model)
         if (Matrix.HasNoTerms)
             return "0";
         var value = string.Join(" * ", column.Factors.Select(WriteFactor).DefaultIfEmpty("1"));
-        if (model.Design.FillsMissing)
-            value = $"ifelse(is.na({value}), {NumberText.Of(feature.Fill)}, {value})";
+        var input = column.Factors.FirstOrDefault()?.Variable.Name;
+        if (model.Design.FillsMissing && Matrix.RequestedFormula.Variables.Any(variable => variable.Name == input))
+            value = $"ifelse(is.na({input}), {NumberText.Of(feature.Fill)}, {value})";
         if (feature is { Centre: 0, Scale: 1 })
             return $"({value})";
         return $"(({value} - {NumberText.Of(feature.Centre)}) / {NumberText.Of(feature.Scale)})";

@@ -5,6 +5,7 @@ using FedActors.Datasets.Drafting;
 using FedActors.Learning.Export;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Evaluation;
+using FedActors.Statistics.Evaluation.Comparison;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Patients;
@@ -74,6 +75,24 @@ public sealed class FinishedModelTests : IDisposable
         Assert.That(tested.Metrics!.Main, Is.EqualTo(trained.Metrics!.Main).Within(1e-3));
         Assert.That(tested.Patients!.Used, Is.EqualTo(560));
         Assert.That(tested.Steps.Select(step => step.Name), Has.None.EqualTo("train").Or.EqualTo("fit"));
+    }
+
+    [TestCase($"{Logistic}, formula = \"sick ~ age + arm\"")]
+    [TestCase("model.kind = logistic-regression, target = sick, inputs = [age, crp, arm, smokes]")]
+    [TestCase("model { kind = mlp, hidden = [4] }, training.rounds = 3, target = sick, inputs = [age, crp, arm]")]
+    [TestCase("model.kind = linear-regression, formula = \"sbp ~ age * arm + log(crp)\"")]
+    [TestCase("model.kind = cox, formula = \"Surv(days, died == 1) ~ age + arm\"")]
+    [Category("Slow")]
+    public async Task A_model_does_not_differ_from_the_expression_that_stands_for_it(string keys)
+    {
+        Run("fit", keys);
+        var folder = JsonValue.Create(Path.Combine(_folder.FullName, "fit")).ToJsonString();
+
+        var tested = await Paper.RunAsync($"analysis = validate, model.from = {folder}, compare-with.from = {folder}");
+
+        var row = ComparisonRow.Table.Read(tested).Single();
+        Assert.That((double[])[row.Low, row.High], Is.All.EqualTo(0).Within(1e-5 * row.Model));
+        Assert.That(tested.Patients!.Used, Is.EqualTo((await ValidateAsync()).Patients!.Used));
     }
 
     [TestCase("binomial", "logistic-regression", "sick", "")]

@@ -243,6 +243,8 @@ internal sealed class HostileJob
     private void AddValidation()
     {
         var score = $"{Pick("v", "age")} + {_draw.DrawNumber(depth: 3)}";
+        SetSometimes("compare-with", Quote($"plogis({_draw.DrawNumber(depth: 2)})"), "dose");
+        SetSometimes("target", Quote("Surv(days, died)"));
         if (_random.Next(2) == 0)
         {
             Set("target", Quote(_draw.DrawBounded()));

@@ -39,17 +39,15 @@ internal abstract class NoisyComparison
 }
 
 /// <summary>Compares two AUROCs or two C-indices.</summary>
-/// <param name="reach">The largest difference that counts, as a share of the range of the influences.</param>
-internal sealed class RankComparison(NoisyConcordance first, NoisyConcordance second, double reach) : NoisyComparison
+internal sealed class RankComparison(NoisyConcordance first, NoisyConcordance second) : NoisyComparison
 {
+    // Scores that cluster within a bin can make its correction wrong by this share. A difference is precise enough to
+    // show that.
+    private const double CorrectionError = 0.3;
+
     private readonly NoisyConcordance _first = first;
     private readonly NoisyConcordance _second = second;
-    private readonly double _unit = reach * Math.Max(1e-12, Math.Max(first.InfluenceRange, second.InfluenceRange));
-
-    /// <summary>Few patients differ by most of the range. They are cut only while the noise dominates.</summary>
-    /// <param name="patients">Those with the event, or with the rarer outcome.</param>
-    public static double ChooseReach(double patients, double noise) =>
-        Math.Clamp(0.15 * Math.Sqrt(Math.Max(0, patients)) / noise, 0.7, 1);
+    private readonly double _unit = Math.Max(1e-12, Math.Max(first.InfluenceRange, second.InfluenceRange));
 
     protected override double Subtract(ReadOnlySpan<double> predictions, double outcome) =>
         (_first.GetInfluence(predictions, outcome) - _second.GetInfluence(predictions[1..], outcome)) / _unit;
@@ -57,7 +55,10 @@ internal sealed class RankComparison(NoisyConcordance first, NoisyConcordance se
     protected override NoisyEstimate Estimate(double sum, double squares, double noise) => new(
         _first.Estimate.Value - _second.Estimate.Value + _unit * sum,
         SamplingVariance: _unit * _unit * squares,
-        NoiseVariance: _unit * _unit * noise * noise + _first.ProductVariance + _second.ProductVariance);
+        NoiseVariance: _unit * _unit * noise * noise + GetVariance(_first) + GetVariance(_second));
+
+    private static double GetVariance(NoisyConcordance table) =>
+        table.ProductVariance + CorrectionError * CorrectionError * table.Correction * table.Correction;
 }
 
 /// <summary>Compares two mean squared errors.</summary>

@@ -1,5 +1,5 @@
 //  A test with differential privacy for survival
-//      One RankTable gives the C-index and the observed risks. With a baseline, further numbers add the predicted risks.
+//      One RankTable gives the C-index and the observed risks. With a baseline, more numbers add the predicted risks.
 //  Sensitivity:  each part is at most as long as its weight, and the squares of the two weights add up to at most 1.
 
 using FedActors.Core.Results;

@@ -171,8 +171,7 @@ public sealed class PrivateEvaluation
         var secondWeight = Math.Sqrt(ShareOfSecond);
         return new RankComparison(
             ((NoisyRankEvaluation)_overall).EstimateConcordance(overallTotals, noise / _overallWeight),
-            _second.EstimateConcordance(Unweight(totals[SecondOffset..], secondWeight), noise / secondWeight),
-            RankComparison.ChooseReach(Patients, noise));
+            _second.EstimateConcordance(Unweight(totals[SecondOffset..], secondWeight), noise / secondWeight));
     }
 
     private JobResult PublishComparison(NoisyTotals differences, JobResult result)

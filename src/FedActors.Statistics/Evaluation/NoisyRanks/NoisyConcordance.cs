@@ -40,6 +40,7 @@ internal sealed class NoisyConcordance
         _influences = [.. netSlopes.Zip(pairSlopes, (net, comparable) => (net - somersD * comparable) / pairs)];
         SignalToNoise = pairs / 2 / Math.Sqrt(AddSquares(Multiply(pairSlopes, noises)));
         ProductVariance = AddProductVariances(noises, somersD) / (pairs * pairs);
+        Correction = table.Total([.. Multiply(_influences, sums)], RankSum.ScorePositions, _ => true);
         var noiseVariance = AddSquares(Multiply(_influences, noises));
         Estimate = new NoisyEstimate((1 + somersD) / 2, AddSamplingVariances(sums), noiseVariance);
     }
@@ -51,6 +52,9 @@ internal sealed class NoisyConcordance
 
     /// <summary>The part of the noise's variance that comes from multiplying two noises.</summary>
     public double ProductVariance { get; }
+
+    /// <summary>What the positions within the bins add to the estimate.</summary>
+    public double Correction { get; }
 
     public double Value => Math.Clamp(Estimate.Value, 0, 1);
 

@@ -112,8 +112,8 @@ internal sealed class NoisyRiskCalibration
 
         double[] ListTotals(RankSum sum, bool isEvent) =>
         [
-            .. Enumerable.Range(0, _table.Times!.Count).Select(interval => _table.Total(sums, sum,
-                entry => entry.Interval == interval && entry.IsEvent == isEvent && tertiles.Contains(entry.Bin / Bins))),
+            .. Enumerable.Range(0, _table.Times!.Count).Select(interval => _table.Total(sums, sum, entry =>
+                entry.Interval == interval && entry.IsEvent == isEvent && tertiles.Contains(entry.Bin / Bins))),
         ];
     }
 
