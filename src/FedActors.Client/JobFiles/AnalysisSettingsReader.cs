@@ -68,11 +68,11 @@ internal sealed class AnalysisSettingsReader
         _settingReader.ListChoices = analysis.ListChoices;
         if (EvaluatesFinishedModel(analysis) && job.Section("model").Has(FileKey))
             EvaluatedModelFolder = ReadExternalNetwork(job, job.Section("model"));
-        if (EvaluatesFinishedModel(analysis) && job.HasSection(ValidateSettings.CompareKey))
-            ComparedModelFolder = ReadComparedModel(job.Section(ValidateSettings.CompareKey));
+        if (EvaluatesFinishedModel(analysis) && job.HasSection(JobSource.CompareKey))
+            ComparedModelFolder = ReadComparedModel(job.Section(JobSource.CompareKey));
         var settings = _settingReader.Read(analysis.SettingsType, job);
         settings = EvaluatedModelFolder?.AddTo(settings, job.Section("model")) ?? settings;
-        return ComparedModelFolder?.AddAsSecond(settings, job.Section(ValidateSettings.CompareKey)) ?? settings;
+        return ComparedModelFolder?.AddAsSecond(settings, job.Section(JobSource.CompareKey)) ?? settings;
     }
 
     private static bool EvaluatesFinishedModel(AnalysisKind analysis) =>

@@ -13,7 +13,7 @@ namespace FedActors.Client.JobFiles;
 /// <param name="Path">Faults name it, and the job's other files lie beside it.</param>
 public sealed record JobSource(string Text, string Path)
 {
-    internal const string ModelKey = "model.from", StartKey = "start-from";
+    internal const string ModelKey = "model.from", StartKey = "start-from", CompareKey = "compare-with";
 
     /// <summary>The name and the folder of the result that stands for this job; empty if none does.</summary>
     internal ImmutableArray<string> Aliases { get; init; } = [];

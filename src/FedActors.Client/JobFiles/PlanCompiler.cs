@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
 using FedActors.Infrastructure.Hocon;
-using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -100,7 +99,7 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
             OnSimulatedModel?.Invoke(new Fault(JobFaults.NoModelToStartFrom,
                 $"Job '{source.FindName()}' would compare with the fixed model of a simulation instead of a model from "
                     + "this study.",
-                $"{source.Path}: job.{ValidateSettings.CompareKey}",
+                $"{source.Path}: job.{JobSource.CompareKey}",
                 "Run the job that fits the second model first, and then compare with its result. To compare with the "
                     + "fixed model on purpose, propose a study file."));
         return JobSubmission.Prepare(file, soFar).Compiled;

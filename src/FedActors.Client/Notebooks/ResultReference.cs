@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using FedActors.Client.JobFiles;
 using FedActors.Learning.Export;
-using FedActors.Learning.Validation;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Client.Notebooks;
@@ -30,7 +29,7 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
             model[ModelFolder.Key] = tested.Folder;
         foreach (var (key, value) in job)
         {
-            if (key.Replace('_', '-') == ValidateSettings.CompareKey && Find(value) is { } compared)
+            if (key.Replace('_', '-') == JobSource.CompareKey && Find(value) is { } compared)
                 keys[key] = new JsonObject { [ModelFolder.Key] = compared.Folder };
             if (key.Replace('_', '-') != JobSource.StartKey || Find(value) is not { } earlier)
                 continue;

@@ -1,6 +1,6 @@
 //  A test with differential privacy for yes or no
 //      One RankTable of the risks, in which the threshold ends a bin. One more number adds their errors.
-//  Sensitivity:  an error lies between -1 and 1, and the squares of the two weights add up to 1.
+//  Sensitivity:  an error lies between -1 and 1, and the squares of the two weights add up to at most 1.
 
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
@@ -17,8 +17,8 @@ internal sealed class NoisyRiskEvaluation(NoisyOutcome outcome) : NoisyRankEvalu
     RankTable.ForRisks(outcome.Scales[0], outcome.Patients.Min() / outcome.Noise, FindLastNegative(outcome)),
     TableWeight)
 {
-    private const double TableWeight = 0.96;
-    private const double ErrorWeight = 0.28;
+    private const double TableWeight = 0.97;
+    private const double ErrorWeight = 0.24;
 
     private readonly double _lastNegative = FindLastNegative(outcome);
 

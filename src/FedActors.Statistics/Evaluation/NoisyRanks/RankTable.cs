@@ -73,7 +73,10 @@ internal sealed class RankTable
     public static RankTable ForRisks(RankScale risks, double signal, params ImmutableArray<double> cuts)
     {
         var bins = (int)Math.Clamp(TakeRoot(signal) / 2, MinRiskBins, MaxRiskBins);
-        return new RankTable(new RankBins(risks, bins, cuts), times: null, ties: [1], weights: [0.92, 0.39]);
+        // This share of the squared weights gives a typical AUROC the least noise.
+        var ofPositions = 1 / (1 + 0.7 * bins);
+        ImmutableArray<double> weights = [Math.Sqrt(1 - ofPositions), Math.Sqrt(ofPositions)];
+        return new RankTable(new RankBins(risks, bins, cuts), times: null, ties: [1], weights);
     }
 
     /// <summary>The number of its bins is a multiple of 3.</summary>
