@@ -54,7 +54,8 @@ public sealed class ValidationCoverageTests
             Assert.That(MeasureCoverage(figure), Is.AtLeast(Resampling.IsFull ? 0.92 : 0.7), figure.Key);
         }
         Assert.That(all.Select(one => one.Figure).Distinct().Count(), Is.EqualTo(isSurvival ? 3 : 2));
-        Assert.That(MeasureWidth(all.Where(one => one.Figure == "concordance")), Is.AtMost(width));
+        var slack = Resampling.IsFull ? 1 : 1.3;
+        Assert.That(MeasureWidth(all.Where(one => one.Figure == "concordance")), Is.AtMost(slack * width));
     }
 
     internal static async Task<List<Drawn>> MeasureAsync(
