@@ -12,14 +12,14 @@ internal sealed class CurveReport
 {
     // The number of published values that all drawn curves share. The printed curves of a job without times have the
     // same limit.
-    private const int SharedCells = 1000;
-    private const int MinPoints = 3;
+    public const int SharedCells = 1000;
+    public const int MinPoints = 3;
 
     // A dense grid would show each event, which the drawn curves avoid.
     private const int MaxRoundedPoints = 13;
 
     // Of a time whose column declares no step.
-    private const double DefaultStep = 1e-6;
+    public const double DefaultStep = 1e-6;
 
     private readonly SurvivalJob _survival;
     private readonly List<GroupSteps> _groups;
@@ -45,10 +45,7 @@ internal sealed class CurveReport
     {
         var points = survival.Grid?.Intervals ?? MinPoints;
         var cells = survival.Groups * ((long)survival.Causes * points * SurvivalPoint.Cells + MedianRow.Cells);
-        return new AnalysisLimits(MaxRounds: 0)
-        {
-            MaxCells = survival.Context.HasNoise ? cells : Math.Max(SharedCells, cells),
-        };
+        return new AnalysisLimits(MaxRounds: 0) { MaxCells = Math.Max(SharedCells, cells) };
     }
 
     public JobResult AddTo(JobResult result)
@@ -95,15 +92,15 @@ internal sealed class CurveReport
             return [.. distinctTimes.Order()];
 
         var last = _curves.Max(curve => curve.Steps.FindLastTimeAtRisk(MinimumCount));
-        var distance = ListRoundDistances().First(number => last / number < max);
+        var distance = ListRoundDistances(_survival.Outcome.Time.Step ?? DefaultStep).First(number => last / number < max);
         var roundTimes = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
         return [.. roundTimes.Where(time => time < last), last];
     }
 
-    private IEnumerable<double> ListRoundDistances()
+    public static IEnumerable<double> ListRoundDistances(double step)
     {
-        for (var unit = _survival.Outcome.Time.Step ?? DefaultStep; ; unit *= 10)
+        for (var unit = step; ; unit *= 10)
         {
             yield return unit;
             yield return 2 * unit;

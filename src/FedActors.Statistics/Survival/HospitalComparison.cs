@@ -22,7 +22,7 @@ internal sealed class HospitalComparison(SurvivalJob survival, TimeSearch search
     // For each cause and group: the numerator and the denominator of the ratio, and the variance of their difference.
     private const int Width = 3;
 
-    private const string Alike = "If patients of different hospitals are comparable, write hospitals-alike = true.";
+    public const string Alike = "If patients of different hospitals are comparable, write hospitals-alike = true.";
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 1) { Sums = [LogRank.Sums] };
 
@@ -62,6 +62,12 @@ internal sealed class HospitalComparison(SurvivalJob survival, TimeSearch search
             return result.ReplaceWarning(CheckFaults.ExposureOfHospitals, "No hospital has patients of both "
                 + $"{reference} and another group, so the curves compare hospitals, and the result has no estimate of "
                 + $"their difference. {Alike}", [.. survival.ListTerms()]);
+        return WarnOfConfounding(result, survival);
+    }
+
+    /// <summary>Makes the hazard ratios within hospitals the main estimate.</summary>
+    public static JobResult WarnOfConfounding(JobResult result, SurvivalJob survival)
+    {
         return result.MarkWithinHospitals()
             .Explain("The hospitals differ in their groups, and pooling them would have distorted the comparison. The "
                 + "main estimates are therefore Mantel-Haenszel hazard ratios within hospitals. The job decided this "

@@ -44,13 +44,13 @@ internal sealed class LogRank(SurvivalJob survival, TimeSearch search) : IAnalys
             : result.Explain("For each cause, it compares the cause-specific hazards. It is not Gray's test.");
     }
 
-    private string NameTest(int cause) =>
+    public static string NameTest(SurvivalJob survival, int cause) =>
         survival.Causes > 1 ? $"log-rank: {survival.GetCauseName(cause)}" : "log-rank";
 
     private JobResult AddWeightedTests(AnalysisState state, JobResult result)
     {
         foreach (var cause in survival.ListCauses(state))
-            result = result.Add(WeightedLogRank.Test(NameTest(cause), search.Read(state), cause));
+            result = result.Add(WeightedLogRank.Test(NameTest(survival, cause), search.Read(state), cause));
         return result.Explain("Groups were compared by the weighted log-rank test with a robust variance, without "
             + "strata. It uses the exact times, and the whole follow-up.");
     }
@@ -68,7 +68,7 @@ internal sealed class LogRank(SurvivalJob survival, TimeSearch search) : IAnalys
             var totals = all[((cause - 1) * CauseLength)..];
             var observed = totals[..Groups];
             var expected = totals[Groups..(2 * Groups)];
-            var name = NameTest(cause);
+            var name = NameTest(survival, cause);
             var test = Significance.TestAllZero(name, [.. observed.Zip(expected, (o, e) => o - e)],
                 (i, j) => totals[2 * Groups + PackedSymmetricMatrix.Locate(Groups, i, j)]);
             result = result.Add(test);

@@ -1,203 +1,191 @@
-//  Kaplan-Meier curves from noisy counts
-//      A patient adds 1 to one cell of their group: censored or dead in an interval, or observed until the last time.
-//      Negative counts stay, so the noise has the mean 0.
-//  Error: the delta method. A cell's variance is its count plus that of the noise. Without differential privacy, this
-//            is Greenwood's formula.
-
+using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Text;
+using FedActors.Statistics.FormulaFits;
+using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
-using FedActors.Tables.Faults;
+using FedActors.Statistics.Regression;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
-using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.Survival;
 
-/// <summary>The analysis <c>survival</c> with differential privacy.</summary>
+/// <summary>The analysis <c>survival</c> with differential privacy. It counts the patients, finds a grid, fits any
+/// propensity model, and spends the rest of the budget on the life tables. See Survival.md.</summary>
 internal sealed class NoisyCurves
 {
-    // A point is published only if the count of patients observed beyond it is this many standard deviations of its
-    // noise.
-    private const double MinSignalToNoise = 5;
+    // With this many intervals per event and per variance of the noise, the noise widens a band by about a tenth.
+    private const double IntervalsPerEvent = 0.3;
+    private const int MinIntervals = 4, MaxCells = 2048;
 
-    // A reader sees a difference of one percentage point.
-    private const double VisibleBias = 0.01;
+    // So many of the job's times always end an interval. More do only if the job can afford them.
+    private const int MinOwnTimes = 12;
+
+    // What the life tables usually get of the budget. Weights make their parts worth less.
+    private const int UsualParts = 750, UsualWeightedParts = 80;
+
+    // The share of the weighted life tables, in the unit in which a fit claims the root of its parameters.
+    private const double CurveWeight = 2.5;
+    private const int AtRiskParts = 30;
 
     private readonly SurvivalJob _survival;
-    private readonly TimeGrid _grid;
     private readonly NoisyCohort _cohort;
+    private readonly NoisyColumns _columns;
+    private readonly NoisyTimeSearch _search;
+    private readonly NoisyComparison _comparison;
+    private readonly NoisyCurveSum _curves;
+    private readonly List<IAnalysis> _weighting = [];
+    private readonly NoisyCurveWeights? _weights;
+
+    // Counts without weights; null if the curves have none.
+    private readonly NoisyCurveSum? _atRisk;
 
     /// <exception cref="FaultException">The job has a part that no proof covers.</exception>
     public NoisyCurves(SurvivalJob survival)
     {
         _survival = survival;
-        _grid = survival.Grid ?? throw NoiseFaults.RefuseUnproven(
-            "times", "times that the job chooses, or the log-rank test",
-            "Write times = [30, 90, 180] for curves. A regression with family = piecewise-exponential tests a ratio.");
-        if (survival.Formula.HasHospitalStrata || !survival.Formula.Strata.IsEmpty)
-            throw NoiseFaults.RefuseUnproven("formula", "strata(), which only the log-rank test reads", "Remove it.");
-        if (survival.Causes > 1)
-            throw NoiseFaults.RefuseUnproven("formula", "competing risks",
-                "Compare the status with one value, or with a list of values.");
-        _cohort = new NoisyCohort(
-            survival.Context, survival.Selection, RepeatedSum.PlanBudget(survival.Context), GetRequiredSampleSize)
+        var design = new NoisyDesign(survival.Context, survival.Formula);
+        var slopes = survival.Propensity is null ? [] : design.ListSlopes(survival.Propensity.Formula);
+        var places = design.Add(slopes);
+        _cohort = CreateCohort(design.Create());
+        _columns = design.Bind(_cohort);
+        _search = new NoisyTimeSearch(_cohort, survival.Outcome.Time, CountIntervals);
+        _comparison = new NoisyComparison(survival, _cohort, _search);
+        if (survival.HasWeights)
         {
-            Columns = new(survival.Context)
+            _weights = PlanWeights(slopes, places);
+            _weighting.AddRange([.. _weights.ListStages(), .. _comparison.CheckBalance(_weights)]);
+            _atRisk = CreateSum("at-risk", _ => AtRiskParts, weights: null);
+            _weighting.Add(_atRisk);
+        }
+        _curves = CreateSum("curves", FitBudget.CountLeft, _weights);
+    }
+
+    private int MaxIntervals => Math.Clamp(
+        MaxCells / (_survival.Groups * _survival.Classes), MinIntervals, NoisyTimeSearch.MaxIntervals);
+
+    // Those that the search finds, the job's times, its restricted mean, and a tie at each of their ends.
+    private int MaxEnds => 2 * MaxIntervals + Math.Max(MinOwnTimes, MaxIntervals) + 3;
+
+    /// <summary>The intervals that each of so many tables can have before the noise matters.</summary>
+    public static double CountAffordable(AnalysisState state, int parts, int tables)
+    {
+        var count = NoisyCurveSum.ReadFirstCount(state);
+        var noise = count.ComputeNoise(parts);
+        return IntervalsPerEvent * count.Events / (tables * noise * noise);
+    }
+
+    public IEnumerable<IAnalysis> ListParts() =>
+    [
+        _cohort, _survival.Description, new ColumnScalingStage(_columns, new NoisyGlm.Logistic()), _search,
+        .. _comparison.ListStages(), .. _weighting, _curves,
+        new PublicationStage(CurveReport.DescribeLimits(_survival), Publish),
+    ];
+
+    private NoisyCohort CreateCohort(Design design)
+    {
+        var job = _survival.Context;
+        if (_survival.Propensity is { } propensity)
+            NoisyPropensity.SelectRows(propensity, _survival.Selection);
+        var values = RegressionRow.Declare(
+            offsets: [], _survival.Outcome.Time, _survival.Formula.Strata, _survival.Propensity?.Outcome);
+        var parameters = design.Columns.Length + 1;
+        return new NoisyCohort(job, _survival.Selection, FitBudget.Plan(job), CountNeeded)
+        {
+            Columns = new(job)
             {
-                Outcome = survival.Outcome.Event,
-                Values = [survival.BindGroup(), survival.Outcome.Time],
+                Design = design,
+                Outcome = _survival.Outcome.Event,
+                Values = [.. values, _survival.BindGroup()],
+                ModelOperations = _survival.HasWeights ? 5 * parameters * parameters : 0,
             },
         };
-    }
 
-    // A group's cells: a pair (censored, events) for each interval, then the patients observed until the last time.
-    private int GroupLength => 2 * _grid.Intervals + 1;
-
-    public IEnumerable<IAnalysis> ListParts()
-    {
-        var cells = _cohort.CreateQuestion(_survival.Groups * GroupLength, () => new CellsQuery(_grid, GroupLength));
-        var counts =
-            new RepeatedSum(_cohort, "curves", TimeSearch.Sums, _ => cells) { MaxVectorLengths = new(cells.Length) };
-        var limits = CurveReport.DescribeLimits(_survival);
-        return
-        [
-            _cohort, _survival.Description, counts, new PublicationStage(limits, Publish),
-        ];
-    }
-
-    /// <summary>The survival at the end of each interval, as long as enough patients are observed.</summary>
-    /// <param name="cells">Of one group.</param>
-    /// <param name="noise">The standard deviation of each cell.</param>
-    public static IEnumerable<NoisyEstimate> Estimate(double[] cells, double noise, int minimum)
-    {
-        // The derivative of log survival with respect to each cell.
-        var logGradient = new double[cells.Length];
-        var survival = 1.0;
-        for (var index = 0; index + 2 < cells.Length; index += 2)
+        RequiredSampleSize CountNeeded(double noise)
         {
-            var laterCells = cells[(index + 2)..];
-            var atRisk = cells[index..].Sum();
-            var surviving = atRisk - cells[index + 1];
-            var minObserved = Math.Max(minimum, MinSignalToNoise * noise * Math.Sqrt(laterCells.Length));
-            if (Math.Min(laterCells.Sum(), Math.Min(atRisk, surviving)) < minObserved)
-                yield break;
-            survival *= surviving / atRisk;
-            for (var cell = index; cell < cells.Length; cell++)
-                logGradient[cell] += (cell == index + 1 ? 0 : 1 / surviving) - 1 / atRisk;
-            var squaredGradient = Array.ConvertAll(logGradient, slope => survival * survival * slope * slope);
-            var samplingVariance = squaredGradient.Zip(cells, (square, count) => square * Math.Max(0, count)).Sum();
-            yield return new NoisyEstimate(survival, samplingVariance, squaredGradient.Sum() * noise * noise);
+            var parts = _survival.HasWeights ? UsualWeightedParts : UsualParts;
+            var events = MinIntervals * noise * noise * FitBudget.Parts / parts;
+            return new RequiredSampleSize("for the noise to be smaller than the sampling error",
+                _survival.Groups * Math.Max(2 * events, 10 * noise), _survival.Groups * events);
         }
     }
 
-    // Noise can make a curve rise. Each point becomes the middle of the highest later value and the lowest earlier one.
-    private static double MakeMonotone(List<NoisyEstimate> curve, int k) =>
-        (curve[k..].Max(point => point.Value) + curve[..(k + 1)].Min(point => point.Value)) / 2;
+    // As in the exact analysis, the model gets an intercept for each hospital if their groups differ.
+    private NoisyCurveWeights PlanWeights(ImmutableArray<DesignColumn> slopes, ImmutableArray<int> places)
+    {
+        var asked = Create(_survival.Propensity!);
+        var within = _survival.StratifyPropensity() is { } stratified ? Create(stratified) : asked;
+        foreach (var model in new[] { asked, within }.Distinct())
+            _weighting.AddRange(OptionalStage.Wrap(model.ListStages(), state => Choose(state) == model));
+        return new NoisyCurveWeights(_cohort, _survival.Groups, _survival.Classes, Choose);
 
-    private static JobResult WarnOfRounding(JobResult result, double bias) => bias > VisibleBias
-        ? result.Warn(AnalysisFaults.AssumptionDoubtful, "Many patients are censored between two times of the grid, so "
-            + $"the survival can be too high by up to {NumberText.RoundUp(100 * bias, 2)} percentage points. List more "
-            + "times.")
-        : result;
+        NoisyPropensity Choose(AnalysisState state) => _comparison.ReadMix(state).MayDiffer ? within : asked;
 
-    private RequiredSampleSize GetRequiredSampleSize(double noise) => new(
-        "for the noise to be smaller than the sampling error at the last time",
-        _survival.Groups * Math.Max(2 * _grid.Intervals * noise * noise, 2 * MinSignalToNoise * noise),
-        _survival.Groups * _grid.Intervals * noise * noise);
+        NoisyPropensity Create(FormulaModel model)
+        {
+            var budget = new FitBudget();
+            var propensity = new NoisyPropensity(model, _survival.Estimand, slopes, places, _columns, budget);
+            budget.Reserve(NoisyCurveWeights.Parts + NoisyHospitalMix.Parts + AtRiskParts);
+            budget.Share(_ => CurveWeight);
+            return propensity;
+        }
+    }
+
+    private NoisyCurveSum CreateSum(string name, Func<AnalysisState, int> countParts, NoisyCurveWeights? weights) =>
+        new(_cohort, name, TimeSearch.Sums, _survival.Groups * _survival.Classes * (MaxEnds + 1))
+        {
+            IsCostly = true,
+            CountParts = countParts,
+            CountCells = state => PlanCells(state).Length,
+            CreateQuery = (state, hospital) => PlanCells(state).CreateQuery(hospital, weights?.Create(state, hospital)),
+        };
+
+    private int CountIntervals(AnalysisState state)
+    {
+        var affordable =
+            CountAffordable(state, _survival.HasWeights ? UsualWeightedParts : UsualParts, _survival.Groups);
+        return (int)Math.Clamp(affordable, MinIntervals, MaxIntervals);
+    }
+
+    // The job's times end intervals too, so that their points need no interpolation.
+    private NoisyCells PlanCells(AnalysisState state)
+    {
+        var intervals = CountIntervals(state);
+        double[] times = [.. (_survival.Grid?.Times ?? []).Select(SurvivalOutcome.KeepTenDigits)];
+        double[] own = [.. NoisyTimeGrid.Thin(times, Math.Max(MinOwnTimes, intervals))];
+        var found = _search.Read(state, Math.Max(MinIntervals, intervals - own.Length / 2), isFineAtEnd: true);
+
+        // Follow-up often ends at the last time of interest, and the search can miss that tie in a small study.
+        double[] horizons = [.. own.TakeLast(1), .. new[] { _survival.Rmean }.OfType<double>()];
+        var ends = NoisyTimeGrid.Thin(found.Ends, 2 * MaxIntervals)
+            .Concat([.. own, .. horizons, .. horizons.Select(found.FindStartOfTie)]);
+        var grid = found with { Ends = [.. ends.Distinct().Order()] };
+        return new NoisyCells(grid, _survival.Groups, _survival.Classes);
+    }
 
     private JobResult Publish(AnalysisState state, JobResult result)
     {
-        var (totals, noise) = RepeatedSum.Read(state)!;
-        var groups = totals.Chunk(GroupLength).ToList();
-        var events = groups.Sum(cells => cells.Where((_, cell) => cell % 2 == 1).Sum());
-        result = _cohort.AddPatients(result, totals.Sum(), events, noise * Math.Sqrt(totals.Length));
+        var layout = PlanCells(state);
+        var errors = new ErrorSources();
+        var counts = layout.Read((_atRisk ?? _curves).Read(state)!, errors)[0];
+        if (_weights is null)
+            result = AddPatients(result, counts);
+        if (_weights?.FindRefusal(state) is { } refusal)
+            return result.Warn(NoiseFaults.HiddenByNoise, $"{refusal} The result therefore has no curves. Use fewer "
+                + $"terms, include more patients, or raise privacy.epsilon.{_comparison.AdviseOnHospitals(state)}");
 
-        var estimates = new List<NamedEstimate>();
-        var medians = new List<MedianRow>();
-        var bias = 0.0;
-        foreach (var (group, cells) in groups.Index())
-        {
-            var name = _survival.GetGroupName(group);
-            var curve = Estimate(cells, noise, result.MinimumCount).ToList();
-            estimates.AddRange(curve.Select((point, k) => new NamedEstimate($"{name}, time {FormatTime(k)}", point)));
-            var points = CreatePoints(cells, curve);
-            result = result.Add(SurvivalPoint.Survival.Write(points) with { Group = name });
-            medians.Add(FindMedian(name, points));
-            bias = Math.Max(bias, BoundDiscretisationBias(cells, curve));
-            if (curve.Count < _grid.Intervals)
-                result = result.Warn(NoiseFaults.HiddenByNoise, $"The noise hides the curve of {name} at and after "
-                    + $"time {FormatTime(curve.Count)}, because too few of its patients were observed for that long. "
-                    + "List fewer or earlier times, include more patients, or raise privacy.epsilon.");
-        }
-        result = result.Add(MedianRow.Table.Write(medians));
-        return WarnOfRounding(NoisyEstimate.AddNoiseTable(result, estimates), bias).Explain(
-            $"Survival was estimated by Kaplan-Meier from noisy counts. Each time was rounded up to a grid of "
-            + $"{_grid.Intervals} times, and the curves were made monotone. The pointwise 95% intervals (delta "
-            + "method) account for the noise. The numbers at risk contain noise, and the groups were not tested. A "
-            + "median is the first grid time at which its curve reaches 0.5.");
+        var tables = _weights?.Read(state, layout, _curves.Read(state)!, errors) ?? counts;
+        var report = new NoisyCurveReport(_survival, tables, counts);
+        result = report.AddCurves(result);
+        (result, var isConfounded) = _comparison.AddTo(result, state, tables);
+        return report.AddMeans(result, isConfounded);
     }
 
-    private string FormatTime(int interval) => NumberText.Of(_grid.Times[interval]);
-
-    // How much lower the curve would be if the censored patients had left at the start of their interval.
-    private static double BoundDiscretisationBias(double[] cells, List<NoisyEstimate> curve)
+    private JobResult AddPatients(JobResult result, NoisyLifeTable[] counts)
     {
-        var lowest = 1.0;
-        for (var index = 0; index < 2 * curve.Count; index += 2)
-            lowest *= 1 - cells[index + 1] / Math.Max(1, cells[(index + 1)..].Sum());
-        return curve.Count == 0 ? 0 : curve[^1].Value - lowest;
-    }
-
-    // A curve reaches one half somewhere before a time of the grid. So the interval begins one time earlier.
-    private static MedianRow FindMedian(string group, List<SurvivalPoint> points)
-    {
-        var firstLowIndex = points.FindIndex(point => point.Low <= 0.5);
-        var low = firstLowIndex switch
-        {
-            < 0 => double.NaN,
-            0 => 0,
-            _ => points[firstLowIndex - 1].Time,
-        };
-        return new MedianRow(
-            group,
-            points.Find(point => point.Share <= 0.5)?.Time ?? double.NaN,
-            low,
-            points.Find(point => point.High <= 0.5)?.Time ?? double.NaN);
-    }
-
-    private List<SurvivalPoint> CreatePoints(double[] cells, List<NoisyEstimate> curve)
-    {
-        var points = curve.Select((point, k) =>
-        {
-            var smooth = point with { Value = MakeMonotone(curve, k) };
-            var (value, low, high) = smooth.ClampInterval(ValueRange.YesOrNo);
-            var atRisk = PublishedCount.Unrounded(Math.Round(cells[(2 * k)..].Sum()));
-            var remaining = PublishedCount.Unrounded(Math.Round(cells[(2 * k + 2)..].Sum()));
-            return new SurvivalPoint(_grid.Times[k], value, point.StandardError, low, high, atRisk, remaining, atRisk);
-        });
-        return [.. points];
-    }
-
-    private sealed record CellsQuery(TimeGrid Grid, int GroupLength) : IPatientQuery
-    {
-        public void Write(PatientRows patient, Span<double> vector)
-        {
-            foreach (var row in patient)
-            {
-                var group = (int)row.Values[0];
-                vector[group * GroupLength + FindCell(time: row.Values[1], hasEvent: row.Outcome == 1)] += row.Weight;
-            }
-        }
-
-        private int FindCell(double time, bool hasEvent)
-        {
-            var isObservedToEnd = hasEvent ? time > Grid.Times[^1] : time >= Grid.Times[^1];
-            if (isObservedToEnd)
-                return GroupLength - 1;
-            return 2 * Grid.Find(time) + (hasEvent ? 1 : 0);
-        }
+        var patients = counts[0].Errors.Read(NoisyNumber.Sum(counts.Select(table => table.Patients)));
+        var events = counts.Sum(table => Enumerable.Range(1, table.Causes).Sum(table.CountEvents));
+        return _cohort.AddPatients(result, patients.Value, events, Math.Sqrt(patients.NoiseVariance));
     }
 }

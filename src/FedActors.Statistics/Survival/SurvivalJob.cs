@@ -6,7 +6,6 @@ using FedActors.Protocol.Studies;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Hospitals;
-using FedActors.Statistics.NoisySums;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Times;
 using FedActors.Tables.Checks;
@@ -30,8 +29,6 @@ internal sealed class SurvivalJob
     private readonly SurvivalSettings _settings;
     private readonly Grouping _grouping;
     private readonly FormulaModel? _propensity;
-    // The time horizon of the restricted mean survival time; null if the job does not request it.
-    private readonly double? _rmean;
 
     /// <exception cref="FaultException">The job's settings or its formula have a fault.</exception>
     public SurvivalJob(SurvivalSettings settings, JobContext job)
@@ -54,10 +51,7 @@ internal sealed class SurvivalJob
         _grouping = new Grouping(Key, [.. Formula.Variables.Select(BindGroup)]) { Role = GroupRole.Counted };
         if (_grouping.Cells > MaxGroups)
             throw Formula.Refuse($"The formula makes more than {MaxGroups} groups.", "Use fewer terms.");
-        _rmean = settings.Rmean;
-        if (_rmean is not null && job.HasNoise)
-            throw NoiseFaults.RefuseUnproven("rmean", "a restricted mean", "Remove the key, and compare the curves.");
-        if (_rmean is not null && Causes > 1)
+        if (Rmean is not null && Causes > 1)
             throw SettingFault.Forbid("rmean", "it needs one event, and no competing causes");
         if (!settings.Times.IsEmpty)
             Grid = new TimeGrid(settings.Times, Outcome.Time, Formula.Binder);
@@ -96,6 +90,18 @@ internal sealed class SurvivalJob
 
     public bool HasWeights => _propensity is not null;
 
+    public FormulaModel? Propensity => _propensity;
+
+    public Estimand Estimand => _settings.Propensity!.Estimand;
+
+    public double? Rmean => _settings.Rmean;
+
+    public bool HospitalsAlike => _settings.HospitalsAlike;
+
+    /// <summary>Whether the hospitals form the groups.</summary>
+    public bool ComparesHospitals =>
+        _grouping.Variables.Any(variable => variable.Value.Columns.Any(StudyPlan.IsHospital));
+
     /// <summary>Whether the log-rank test compares patients only within their hospital.</summary>
     public bool IsTestStratified => !_settings.HospitalsAlike && !HasWeights;
 
@@ -110,6 +116,15 @@ internal sealed class SurvivalJob
         return _settings.HospitalsAlike || within.Propensity == asked
             ? AvoidSmallGroups()
             : new HospitalReplanning(AvoidSmallGroups(), new SurvivalJob(within, Context).AvoidSmallGroups());
+    }
+
+    /// <summary>The propensity model with an intercept for each hospital; null if that is no other model.</summary>
+    public FormulaModel? StratifyPropensity()
+    {
+        var within = PropensityWeights.Stratify(_settings.Propensity!, Context.Columns);
+        return HospitalsAlike || within == _settings.Propensity
+            ? null
+            : PropensityWeights.Bind(within, Context.Columns, ModelChanges.None, hospitalsAlike: false);
     }
 
     /// <summary>Each record with its group.</summary>
@@ -205,8 +220,6 @@ internal sealed class SurvivalJob
                 "Remove strata(). To adjust for its column, add that to job.propensity.formula.");
         if (_propensity is null)
             return;
-        if (Context.HasNoise)
-            throw NoiseFaults.RefuseUnproven("propensity", "weighted curves", "Remove the section.");
         var treatment = _propensity.Outcome;
         if (!_grouping.Variables.Any(variable => variable.Value.Columns.Intersect(treatment.Columns).Any()))
             throw Formula.Refuse($"The weights balance the arms of '{treatment.Name}', but the curves do not compare "
@@ -219,11 +232,10 @@ internal sealed class SurvivalJob
     private CountedJob ListParts()
     {
         var search = new TimeSearch(this);
-        var means = _rmean is { } end ? new RestrictedMeans(this, end) : null;
+        var means = Rmean is { } end ? new RestrictedMeans(this, end) : null;
         var limits = CurveReport.DescribeLimits(this);
-        var comparesHospitals = _grouping.Variables.Any(variable => variable.Value.Columns.Any(StudyPlan.IsHospital));
         var comparison =
-            Groups > 1 && IsTestStratified && !comparesHospitals ? new HospitalComparison(this, search) : null;
+            Groups > 1 && IsTestStratified && !ComparesHospitals ? new HospitalComparison(this, search) : null;
         IAnalysis?[] parts =
         [
             new DataCheckStage(Context, Cohort), Description, .. ListSearches(search),
@@ -271,7 +283,8 @@ internal sealed class SurvivalJob
         Selection.Count(new Grouping(Key, Status) { Role = GroupRole.Counted });
         Selection.Count(new Grouping(Key, [.. _grouping.Variables, Status]) { Role = GroupRole.Counted });
         Selection.Causes = Causes > 1 ? Status : null;
-        _propensity?.AddTo(Selection);
+        if (!Context.HasNoise)
+            _propensity?.AddTo(Selection);
     }
 
     private void CheckCounts(CohortCounts counts)

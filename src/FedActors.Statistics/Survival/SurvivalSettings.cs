@@ -12,8 +12,7 @@ public sealed record SurvivalSettings(
     string Formula)
 {
     [Setting("The times at which the result prints the curves, in ascending order and as multiples of the column's "
-        + "step. If omitted, the job chooses them. With differential privacy they are required, and are also the "
-        + "curves' steps.", Example = "[30, 90, 180]")]
+        + "step. If omitted, the job chooses them.", Example = "[30, 90, 180]")]
     [Caption("Times")]
     public ImmutableArray<double> Times { get; init; } = [];
 
