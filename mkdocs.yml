@@ -26,6 +26,7 @@ nav:
       - research/data.md
       - research/statistics.md
       - research/private-statistics.md
+      - research/private-survival.md
       - research/training.md
       - research/accuracy.md
       - research/pytorch.md

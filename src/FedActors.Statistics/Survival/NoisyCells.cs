@@ -25,6 +25,12 @@ internal sealed record NoisyCells(NoisyTimeGrid Grid, int Groups, int Classes)
 
     public static int ReadGroup(PatientRow row) => (int)row.Values[RegressionRow.FurtherValues];
 
+    public int Locate(PatientRow row, int hospital)
+    {
+        var stratum = hospital * Strata + (Strata > 1 ? row.Stratum : 0);
+        return (stratum * Groups + ReadGroup(row)) * GroupLength + Grid.Find(row.Time) * Classes + (int)row.Outcome;
+    }
+
     /// <param name="weights">Null if each row counts as 1.</param>
     public IPatientQuery CreateQuery(int hospital, CappedWeights? weights = null) =>
         new Query(this, Hospitals > 1 ? hospital : 0, weights);
@@ -50,12 +56,7 @@ internal sealed record NoisyCells(NoisyTimeGrid Grid, int Groups, int Classes)
         public void Write(PatientRows patient, Span<double> vector)
         {
             foreach (var row in patient)
-            {
-                var stratum = Hospital * Cells.Strata + (Cells.Strata > 1 ? row.Stratum : 0);
-                var first = (stratum * Cells.Groups + ReadGroup(row)) * Cells.GroupLength;
-                var cell = first + Cells.Grid.Find(row.Time) * Cells.Classes + (int)row.Outcome;
-                vector[cell] += row.Weight * (Weights?.Weigh(row, patient.Scratch) ?? 1);
-            }
+                vector[Cells.Locate(row, Hospital)] += row.Weight * (Weights?.Weigh(row, patient.Scratch) ?? 1);
         }
     }
 }

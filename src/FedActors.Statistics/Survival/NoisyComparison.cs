@@ -76,7 +76,7 @@ internal sealed class NoisyComparison
         if (!ChecksHospitals)
             return [];
         _balance = NoisyHospitalMix.CreateSum(_cohort, "weighted-hospitals", _survival.Groups, weights.Create);
-        return [new OptionalStage(_balance, state => ReadMix(state).MayDiffer)];
+        return [_balance];
     }
 
     public NoisyHospitalMix ReadMix(AnalysisState state) => NoisyHospitalMix.Read(_mix.Read(state), _survival.Groups);

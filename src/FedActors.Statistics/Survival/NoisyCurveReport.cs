@@ -33,11 +33,10 @@ internal sealed class NoisyCurveReport
     public JobResult AddCurves(JobResult result)
     {
         var groups = Enumerable.Range(0, _curves.Length).ToList();
-        for (var cause = 1; cause <= _survival.Causes; cause++)
-        {
-            foreach (var group in groups)
-                result = AddCurve(result, group, cause);
-        }
+        var traces = Enumerable.Range(1, _survival.Causes)
+            .SelectMany(cause => groups.Select(group => CreateTrace(group, cause))).ToList();
+        result = traces.Aggregate(result, AddPoints);
+        result = traces.Aggregate(result, AddDrawing);
         result = groups.Aggregate(result, WarnOfEarlyEnd);
         var medians = groups.Select(group => _curves[group].FindMedian(_survival.GetGroupName(group)));
         return result.Add(MedianRow.Table.Write(medians)).Explain(DescribeMethod());
@@ -63,15 +62,19 @@ internal sealed class NoisyCurveReport
         return [.. _counts[0].Grid.Split(0, last, most).Where(time => time > 0), last];
     }
 
-    private JobResult AddCurve(JobResult result, int group, int cause)
+    private Trace CreateTrace(int group, int cause)
     {
         var isSurvival = _survival.Causes == 1;
         var name = _survival.GetGroupName(group) + (isSurvival ? "" : $"; {_survival.GetCauseName(cause)}");
-        var trace = _curves[group].Trace(isSurvival ? 0 : cause, _times);
+        return new Trace(group, name, _curves[group].Trace(isSurvival ? 0 : cause, _times));
+    }
+
+    private JobResult AddPoints(JobResult result, Trace trace)
+    {
         var points = new List<SurvivalPoint>();
-        var counts = _counts[group];
+        var counts = _counts[trace.Group];
         var atRisk = Math.Max(0, Math.Round(counts.Patients.Value));
-        foreach (var (time, estimate) in trace.IntersectBy(_times, point => point.Time))
+        foreach (var (time, estimate) in trace.Points.IntersectBy(_times, point => point.Time))
         {
             var (value, low, high) = estimate.ClampInterval(ValueRange.YesOrNo);
             var observed = Math.Clamp(Math.Round(counts.CountObserved(time)), 0, atRisk);
@@ -81,18 +84,22 @@ internal sealed class NoisyCurveReport
                 PublishedCount.Unrounded(observed)));
             atRisk = remaining;
             if (estimate.Variance > 0)
-                _shown.Add(new NamedEstimate($"{name}, time {NumberText.Of(time)}", estimate));
+                _shown.Add(new NamedEstimate($"{trace.Name}, time {NumberText.Of(time)}", estimate));
         }
+        var schema = _survival.Causes == 1 ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
+        return result.Add(schema.Write(points) with { Group = trace.Name });
+    }
 
+    private JobResult AddDrawing(JobResult result, Trace trace)
+    {
         var maxDrawn = Math.Max(1, CurveReport.SharedCells / (DrawnPoint.Cells * CurveCount));
-        var drawn = NoisyTimeGrid.Thin(trace.FindAll(point => point.Time <= _times[^1]), maxDrawn).Select(point =>
+        var points = trace.Points.FindAll(point => point.Time <= _times[^1]);
+        var drawn = NoisyTimeGrid.Thin(points, maxDrawn).Select(point =>
         {
             var (value, low, high) = point.Estimate.ClampInterval(ValueRange.YesOrNo);
             return new DrawnPoint(point.Time, value, low, high);
         });
-        var schema = isSurvival ? SurvivalPoint.Survival : SurvivalPoint.Incidence;
-        return result.Add(schema.Write(points) with { Group = name })
-            .Add(DrawnPoint.Curve.Write(drawn) with { Group = name });
+        return result.Add(DrawnPoint.Curve.Write(drawn) with { Group = trace.Name });
     }
 
     // For times that the job has chosen, it warns only if the curve is empty.
@@ -153,4 +160,6 @@ internal sealed class NoisyCurveReport
             + $"median {median} and its interval are the times at which the curve and its band reach 0.5. All counts "
             + $"contain noise.{weights}";
     }
+
+    private sealed record Trace(int Group, string Name, List<(double Time, NoisyEstimate Estimate)> Points);
 }

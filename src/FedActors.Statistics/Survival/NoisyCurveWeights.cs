@@ -43,6 +43,9 @@ internal sealed class NoisyCurveWeights
     // A bin counts if it is this many times as large as its noise.
     private const double MinSignalToNoise = 3;
 
+    // A sum of squared weights is precise enough if it is this many times its noise.
+    private const double ClearSquares = 6;
+
     // The cap is this multiple of the largest common weight. Only overlap weights have no tail.
     private const double Headroom = 2, OverlapHeadroom = 1.4;
 
@@ -53,28 +56,28 @@ internal sealed class NoisyCurveWeights
         [.. Enumerable.Range(0, 20).Select(k => PortableMath.Raise(Math.Sqrt(2), k) / 4)];
 
     private readonly Func<AnalysisState, NoisyPropensity> _choose;
-    private readonly int _classes;
     private readonly NoisyCurveSum _histogram;
     private readonly NoisyCurveSum _moments;
 
     /// <param name="choose">Gives the model that the job has fitted.</param>
-    public NoisyCurveWeights(NoisyCohort cohort, int groups, int classes, Func<AnalysisState, NoisyPropensity> choose)
+    /// <param name="plan">Gives the cells of the curves, which are at most <paramref name="maxCells"/>.</param>
+    public NoisyCurveWeights(
+        NoisyCohort cohort, int groups, Func<AnalysisState, NoisyPropensity> choose,
+        Func<AnalysisState, NoisyCells> plan, int maxCells)
     {
         const string Phrase = "sums of the propensity weights in each group";
         _choose = choose;
-        _classes = classes;
-        var length = groups * (classes + 1) + 1;
         _histogram = new NoisyCurveSum(cohort, "weights", Phrase, groups * Ends.Length)
         {
             CountParts = _ => HistogramParts,
             CountCells = _ => groups * Ends.Length,
             CreateQuery = (state, hospital) => new HistogramQuery(CreateWeighting(state, hospital)),
         };
-        _moments = new NoisyCurveSum(cohort, "squared-weights", Phrase, length)
+        _moments = new NoisyCurveSum(cohort, "squared-weights", Phrase, maxCells + groups + 1)
         {
             CountParts = _ => MomentParts,
-            CountCells = _ => length,
-            CreateQuery = (state, hospital) => new MomentQuery(Create(state, hospital), classes),
+            CountCells = state => plan(state).Length + groups + 1,
+            CreateQuery = (state, hospital) => new MomentQuery(Create(state, hospital), plan(state)),
         };
     }
 
@@ -98,21 +101,34 @@ internal sealed class NoisyCurveWeights
 
         NoisyNumber[] ReadGroup(int group, double[] cells)
         {
-            var own = moments[(group * (_classes + 1))..];
-            var excess = Math.Max(0, own[_classes] - noise) * MaxExcess / ExcessScale;
+            var squares = moments[(group * cells.Length)..];
+            var excess = Math.Max(0, moments[layout.Length + group] - noise) * MaxExcess / ExcessScale;
             var ofCap = errors.Assume(1, excess / (excess + Math.Max(1, cells.Sum())));
-            var meanWeights = Enumerable.Range(0, _classes).Select(kind =>
-            {
-                var weights = cells.Where((_, cell) => cell % _classes == kind).Sum();
-                return Math.Min(1, Math.Max(own[kind], noise) / SquareScale / Math.Max(1, weights));
-            }).ToList();
             return [.. cells.Select((count, cell) =>
             {
-                var sampling = meanWeights[cell % _classes] * Math.Max(0, count);
-                var weight = caps[group] * errors.Add(count, sampling, totals.Noise * totals.Noise + ofModel * sampling);
-                return cell % _classes == 0 ? weight : weight * ofCap;
+                var sampling = Math.Max(0, count) * EstimateUsualWeight(cells, squares, cell, layout.Classes, noise);
+                var ofNoise = totals.Noise * totals.Noise + ofModel * sampling;
+                var weight = caps[group] * errors.Add(count, sampling, ofNoise);
+                return cell % layout.Classes == 0 ? weight : weight * ofCap;
             })];
         }
+    }
+
+    // The squares over the weights, in so many neighbouring intervals that the squares stand out from their noise.
+    private static double EstimateUsualWeight(double[] weights, double[] squares, int cell, int classes, double noise)
+    {
+        var nearestFirst = Enumerable.Range(0, weights.Length).Where(other => other % classes == cell % classes)
+            .OrderBy(other => Math.Abs(other - cell));
+        double weight = 0, square = 0, variance = 0;
+        foreach (var other in nearestFirst)
+        {
+            weight += weights[other];
+            square += squares[other];
+            variance += noise * noise;
+            if (square > ClearSquares * Math.Sqrt(variance))
+                break;
+        }
+        return Math.Min(1, Math.Max(square, Math.Sqrt(variance)) / SquareScale / Math.Max(1, weight));
     }
 
     private RowWeighting CreateWeighting(AnalysisState state, int hospital)
@@ -148,7 +164,8 @@ internal sealed class NoisyCurveWeights
         }
     }
 
-    private sealed record MomentQuery(CappedWeights Weights, int Classes) : IPatientQuery
+    // The squares of each cell, the excess of each group, and the squared slopes of all.
+    private sealed record MomentQuery(CappedWeights Weights, NoisyCells Cells) : IPatientQuery
     {
         public int ScratchLength => Weights.ScratchLength;
 
@@ -159,9 +176,8 @@ internal sealed class NoisyCurveWeights
                 var group = NoisyCells.ReadGroup(row);
                 var found = Weights.Weighting.Evaluate(row, patient.Scratch);
                 var share = found.Weight / Weights.Caps[group];
-                var sums = vector[(group * (Classes + 1))..];
-                sums[(int)row.Outcome] += row.Weight * SquareScale * Math.Min(1, share * share);
-                sums[Classes] += row.Weight * ExcessScale * Math.Clamp((share - 1) / MaxExcess, 0, 1);
+                vector[Cells.Locate(row, hospital: 0)] += row.Weight * SquareScale * Math.Min(1, share * share);
+                vector[Cells.Length + group] += row.Weight * ExcessScale * Math.Clamp((share - 1) / MaxExcess, 0, 1);
                 vector[^1] += row.Weight * SlopeScale * Math.Min(1, found.Slope * found.Slope);
             }
         }

@@ -68,6 +68,8 @@ internal sealed class NoisyCurves
     // Those that the search finds, the job's times, its restricted mean, and a tie at each of their ends.
     private int MaxEnds => 2 * MaxIntervals + Math.Max(MinOwnTimes, MaxIntervals) + 3;
 
+    private int MaxLength => _survival.Groups * _survival.Classes * (MaxEnds + 1);
+
     /// <summary>The intervals that each of so many tables can have before the noise matters.</summary>
     public static double CountAffordable(AnalysisState state, int parts, int tables)
     {
@@ -118,7 +120,7 @@ internal sealed class NoisyCurves
         var within = _survival.StratifyPropensity() is { } stratified ? Create(stratified) : asked;
         foreach (var model in new[] { asked, within }.Distinct())
             _weighting.AddRange(OptionalStage.Wrap(model.ListStages(), state => Choose(state) == model));
-        return new NoisyCurveWeights(_cohort, _survival.Groups, _survival.Classes, Choose);
+        return new NoisyCurveWeights(_cohort, _survival.Groups, Choose, PlanCells, MaxLength);
 
         NoisyPropensity Choose(AnalysisState state) => _comparison.ReadMix(state).MayDiffer ? within : asked;
 
@@ -133,7 +135,7 @@ internal sealed class NoisyCurves
     }
 
     private NoisyCurveSum CreateSum(string name, Func<AnalysisState, int> countParts, NoisyCurveWeights? weights) =>
-        new(_cohort, name, TimeSearch.Sums, _survival.Groups * _survival.Classes * (MaxEnds + 1))
+        new(_cohort, name, TimeSearch.Sums, MaxLength)
         {
             IsCostly = true,
             CountParts = countParts,
@@ -169,7 +171,7 @@ internal sealed class NoisyCurves
         var layout = PlanCells(state);
         var errors = new ErrorSources();
         var counts = layout.Read((_atRisk ?? _curves).Read(state)!, errors)[0];
-        if (_weights is null)
+        if (_weights is null || _survival.Causes > 1)
             result = AddPatients(result, counts);
         if (_weights?.FindRefusal(state) is { } refusal)
             return result.Warn(NoiseFaults.HiddenByNoise, $"{refusal} The result therefore has no curves. Use fewer "

@@ -21,7 +21,7 @@ public sealed class CohortCoverageTests
     // Of a share, if there are only a few data sets.
     private static double Slack => Resampling.IsFull ? 0 : 0.05;
 
-    private Dictionary<string, Resampling[]> Models => field ??= RunR();
+    private Dictionary<string, Resampling[]> Models => field ??= RunR(_folder);
 
     [OneTimeTearDown]
     public void Delete() => Directory.Delete(_folder, recursive: true);
@@ -90,10 +90,10 @@ public sealed class CohortCoverageTests
         return coverage;
     }
 
-    private Dictionary<string, Resampling[]> RunR()
+    internal static Dictionary<string, Resampling[]> RunR(string folder)
     {
         Needs.RequireProgram(Rscript, "r-cran-survival");
-        var start = new ProcessStartInfo(Rscript, [Path.Combine(Paper.Folder, "cohorts.R"), _folder])
+        var start = new ProcessStartInfo(Rscript, [Path.Combine(Paper.Folder, "cohorts.R"), folder])
         {
             RedirectStandardError = true,
         };
@@ -101,7 +101,7 @@ public sealed class CohortCoverageTests
         var errors = process.StandardError.ReadToEnd();
         process.WaitForExit();
         Assert.That(process.ExitCode, Is.Zero, errors);
-        var json = File.ReadAllText(Path.Combine(_folder, "models.json"));
+        var json = File.ReadAllText(Path.Combine(folder, "models.json"));
         return JsonSerializer.Deserialize<Dictionary<string, Resampling[]>>(json, JsonSerializerOptions.Web)!;
     }
 }

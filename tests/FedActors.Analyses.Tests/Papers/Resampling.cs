@@ -47,7 +47,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
         return drawn;
     }
 
-    private static ModelPatients Draw(PatientRecords all, int count, Func<double> uniform)
+    public static ModelPatients Draw(PatientRecords all, int count, Func<double> uniform)
     {
         int[] rows = [.. Enumerable.Range(0, count).Select(_ => all.Rows[(int)(uniform() * all.Rows.Length)])];
         var columns = all.Table.Columns.Select(column => column.IsText

@@ -28,7 +28,6 @@ public sealed class ReviewerMethodTests
     [TestCase($"{Logistic}, formula = \"sick ~ age\", test = lrt")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated + age\", effects = treated")]
     [TestCase($"{Logistic}, formula = \"sick ~ treated\", effects = treated, subgroups = [sex]")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\", times = [30], rmean = 30")]
     public void A_method_without_a_proof_refuses_noise(string keys)
     {
         var refusal = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync($"{keys}, {Noise}"))!;

@@ -29,7 +29,6 @@ internal sealed class FuzzCoverage
         "regression: ties", "regression: firth = on",
         "regression: by-hospital = on", "regression: leave-one-hospital-out = on",
         "regression: patients-per-coefficient", "regression: mice",
-        "survival: rmean",
         "validate: thresholds", "validate: evaluation.minimum-patients",
         "validate: evaluation.metrics", "validate: unscaled-inputs",
     ];
@@ -38,6 +37,8 @@ internal sealed class FuzzCoverage
     [
         "describe count", "survival curves", "regression count", "regression fit", "validate evaluate",
         "regression times", "regression balance", "regression effects", "regression limit",
+        "survival exits", "survival hospitals", "survival log-rank", "survival weights", "survival squared-weights",
+        "survival weighted-hospitals", "survival at-risk",
         "train prepare", "train train", "train calibrate", "train evaluate",
         "train on Training", "train on HeldOut", "train on All", "train on All after HeldOut",
         "train with start-from", "validate with start-from", "validate with model.from",

@@ -222,8 +222,15 @@ internal sealed class HostileJob
 
     private void AddCurves()
     {
+        if (_keys.Keys.Any(key => key.StartsWith("propensity.", StringComparison.Ordinal)))
+        {
+            Set("propensity.formula", Quote($"sex ~ {_draw.DrawTerms()}"));
+            Set("formula", Quote($"{_draw.DrawSurvival()} ~ sex"));
+        }
+        if (!_keys.ContainsKey("rmean") && !_keys.ContainsKey("hospitals-alike"))
+            SetSometimes("formula", Quote("Surv(v, ward) ~ g"), Quote("Surv(v, died) ~ g + strata(ward)"));
         Set("formula", Quote(_draw.DrawCurves()));
-        Set("times", "[2, 500]");
+        SetSometimes("times", "[2, 500]");
     }
 
     private void AddRegression()
