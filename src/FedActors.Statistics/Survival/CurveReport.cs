@@ -92,7 +92,8 @@ internal sealed class CurveReport
             return [.. distinctTimes.Order()];
 
         var last = _curves.Max(curve => curve.Steps.FindLastTimeAtRisk(MinimumCount));
-        var distance = ListRoundDistances(_survival.Outcome.Time.Step ?? DefaultStep).First(number => last / number < max);
+        var distance = ListRoundDistances(_survival.Outcome.Time.Step ?? DefaultStep)
+            .First(number => last / number < max);
         var roundTimes = Enumerable.Range(1, (int)(last / distance))
             .Select(k => SurvivalOutcome.KeepTenDigits(k * distance));
         return [.. roundTimes.Where(time => time < last), last];

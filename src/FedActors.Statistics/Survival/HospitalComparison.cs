@@ -66,9 +66,8 @@ internal sealed class HospitalComparison(SurvivalJob survival, TimeSearch search
     }
 
     /// <summary>Makes the hazard ratios within hospitals the main estimate.</summary>
-    public static JobResult WarnOfConfounding(JobResult result, SurvivalJob survival)
-    {
-        return result.MarkWithinHospitals()
+    public static JobResult WarnOfConfounding(JobResult result, SurvivalJob survival) =>
+        result.MarkWithinHospitals()
             .Explain("The hospitals differ in their groups, and pooling them would have distorted the comparison. The "
                 + "main estimates are therefore Mantel-Haenszel hazard ratios within hospitals. The job decided this "
                 + "from the data.")
@@ -76,7 +75,6 @@ internal sealed class HospitalComparison(SurvivalJob survival, TimeSearch search
                 + "the distance between the pooled curves is no effect. Report the hazard ratios within hospitals. "
                 + $"For adjusted curves of two groups, add a propensity formula with strata(hospital). {Alike}",
                 survival.ListTerms());
-    }
 
     private List<int> ListGroups(AnalysisState state) =>
         [.. survival.CountGroups(state).Index().Where(group => group.Item >= Math.Max(1, survival.Context.MinimumCount))

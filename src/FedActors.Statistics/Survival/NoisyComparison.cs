@@ -83,7 +83,8 @@ internal sealed class NoisyComparison
 
     /// <summary>A further sentence for a job whose propensity model has failed; empty if there is none.</summary>
     public string AdviseOnHospitals(AnalysisState state) => ReadMix(state).MayDiffer
-        ? $" The hospitals differ in their groups, so the model compares patients within each. {HospitalComparison.Alike}"
+        ? $" The hospitals differ in their groups, so the model compares patients within each. "
+            + HospitalComparison.Alike
         : "";
 
     /// <summary>The result with its tests, and whether differences between the pooled curves would mislead.</summary>

@@ -122,7 +122,10 @@ internal sealed class NoisyCurveReport
         var areas = Array.ConvertAll(_curves, curve => curve.Integrate(end));
         var groups = Enumerable.Range(0, areas.Length).Where(group => _curves[group].End >= 0).ToList();
         foreach (var group in groups)
-            result = result.AddEffect(Publish($"mean:{_survival.GetLevelNames(group)}", areas[group]) with { P = null });
+        {
+            var mean = Publish($"mean:{_survival.GetLevelNames(group)}", areas[group]);
+            result = result.AddEffect(mean with { P = null });
+        }
         foreach (var group in groups.Skip(1))
         {
             var difference = !isConfounded && areas[group] is { } own && areas[0] is { } first ? own - first : null;

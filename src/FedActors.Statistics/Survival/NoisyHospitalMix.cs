@@ -63,9 +63,9 @@ internal sealed record NoisyHospitalMix(double ChiSquare, double DegreesOfFreedo
             {
                 var ofHospital = groups.Sum(other => other[hospital]) / all;
                 var residual = count - all * ofGroup * ofHospital;
-                var variance = all * ofGroup * (1 - ofGroup) * Math.Max(0, ofHospital * (1 - ofHospital))
-                    + noise * noise * SumSquaredSlopes(ofGroup, groups.Length) * SumSquaredSlopes(ofHospital, hospitals);
-                squares += residual * residual / variance;
+                var sampling = all * ofGroup * (1 - ofGroup) * Math.Max(0, ofHospital * (1 - ofHospital));
+                var slopes = SumSquaredSlopes(ofGroup, groups.Length) * SumSquaredSlopes(ofHospital, hospitals);
+                squares += residual * residual / (sampling + noise * noise * slopes);
                 moved += Math.Max(0, residual);
             }
             distance = Math.Max(distance, moved / counts.Sum());

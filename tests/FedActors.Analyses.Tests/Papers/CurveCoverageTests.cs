@@ -48,8 +48,9 @@ public sealed class CurveCoverageTests
         var covered = truths.Zip(shown, MeasureCoverage).ToList();
         var widths = truths.Zip(shown, MeasureWidth).Order().ToList();
         var shareShown = shown.Average(figures => figures.Count) / Samples;
+        var worst = truths[covered.IndexOf(covered.Min())].Name;
         TestContext.Out.WriteLine($"{table}, {formula}, epsilon {epsilon}: shown {shareShown:0.00}, coverage "
-            + $"{covered.Average():0.000}, worst {covered.Min():0.000} ({truths[covered.IndexOf(covered.Min())].Name}), "
+            + $"{covered.Average():0.000}, worst {covered.Min():0.000} ({worst}), "
             + $"width {widths[widths.Count / 2]:0.00}");
         Assert.That(shareShown, Is.AtLeast(0.8));
         Assert.That(covered.Average(), Is.AtLeast(Resampling.IsFull ? 0.92 : 0.75));
