@@ -24,7 +24,8 @@ public static class DroppedPatients
     /// <param name="used">A noisy count from the same patients.</param>
     /// <param name="noise">Its standard deviation.</param>
     /// <exception cref="FaultException">FA-4142.</exception>
-    public static void RequireMostUsed(AnalysisState state, double used, double noise, PatientSets sets = PatientSets.All)
+    public static void RequireMostUsed(
+        AnalysisState state, double used, double noise, PatientSets sets = PatientSets.All)
     {
         var dropped = state.Find<Counts>()!.BySet.Single(count => count.Sets == sets);
         if (dropped.Patients - used <= CriticalValue * Math.Sqrt(dropped.MeasureTotalVariance() + noise * noise))
@@ -34,7 +35,8 @@ public static class DroppedPatients
             Invariant($"About {100 * share:0}% of the selected patients lack a value that the job needs, or have more ")
             + "rows than it allows. The job stopped after its first count.", "job",
             "If patients have several rows, set privacy.rows-per-patient, or select one row with where. Otherwise, "
-            + "leave out the column that most patients lack, or select those who have it: where = \"!is.na(COLUMN)\"."));
+            + "leave out the column that most patients lack, or select those who have it with "
+            + "where = \"!is.na(COLUMN)\"."));
     }
 
     internal static AnalysisState Add(AnalysisState state, RoundTask round, DecodedSum sum)

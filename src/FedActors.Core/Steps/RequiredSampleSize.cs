@@ -19,7 +19,8 @@ public sealed record RequiredSampleSize(string Purpose, double Patients, double 
     public double? EvenPatients { get; init; }
 
     /// <summary>The expected width of an interval, as a multiple of the exact one; null if it is unknown.</summary>
-    public double? Widening => EvenPatients / GivenPatients is { } ratio and >= 0 and < 1e9 ? Math.Sqrt(1 + ratio) : null;
+    public double? Widening =>
+        EvenPatients / GivenPatients is { } ratio and >= 0 and < 1e9 ? Math.Sqrt(1 + ratio) : null;
 
     /// <summary>Null if the patients are unknown.</summary>
     public bool? IsMet => GivenPatients is { } given ? given >= Patients && !(GivenEvents < Events) : null;

@@ -49,7 +49,8 @@ internal sealed class Subgroups
 
     public IReadOnlyList<Subgroup> All => _subgroups;
 
-    public static FaultException RefuseArms(Treatment treatment) => SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
+    public static FaultException RefuseArms(Treatment treatment) =>
+        SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
         $"Subgroups compare two arms, but '{treatment.Arms.Name}' does not have exactly two values.",
         "Select two arms with a population, or merge arms in a variable.");
 

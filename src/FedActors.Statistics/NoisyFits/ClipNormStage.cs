@@ -94,7 +94,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     }
 
     // Beyond the neighbour of the last clear bin, there is only noise.
-    private static (double Inner, double Outer) FindQuantiles(CurrentFit fit, double[] counts, int lastClear, double noise)
+    private static (
+        double Inner, double Outer) FindQuantiles(CurrentFit fit, double[] counts, int lastClear, double noise)
     {
         // The patients beyond the start of each bin. A few more keep each logarithm finite.
         var beyond = new double[Bins + 1];
@@ -161,7 +162,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         {
             Span<double> score = stackalloc double[Weights.Length];
             foreach (var row in patient)
-                TensorPrimitives.MultiplyAdd(Function.Evaluate(row, patient.Scratch).Score, Weights.AsSpan(), score, score);
+                TensorPrimitives.MultiplyAdd(
+                    Function.Evaluate(row, patient.Scratch).Score, Weights.AsSpan(), score, score);
             var place = Math.Log(TensorPrimitives.Norm(score) / MinNorm) / LogBinWidth;
             vector[(int)Math.Clamp(place, 0, Bins - 1)] = 1;
         }

@@ -62,7 +62,8 @@ internal sealed class DerivativeSum
     }
 
     /// <summary>That of the <see cref="FinalNewtonSteps"/>.</summary>
-    public static SumPhase Final { get; } = new(ScoreShare: 0.9, InformationNoise: 0.07, CellNoise: 0.06, HasMeat: true);
+    public static SumPhase Final { get; } =
+        new(ScoreShare: 0.9, InformationNoise: 0.07, CellNoise: 0.06, HasMeat: true);
 
     public int Length { get; }
 

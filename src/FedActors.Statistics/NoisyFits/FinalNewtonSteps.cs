@@ -31,7 +31,8 @@ internal sealed class FinalNewtonSteps(NoisyModel model) : IAnalysis
             return null;
         var fit = model.Read(state);
         var sum = DerivativeSum.PlanFinal(fit);
-        return fit.CreateSumStep("fit", sum.Length, fit.Progress.FinalParts, hospital => sum.CreateQuery(fit, hospital));
+        return fit.CreateSumStep(
+            "fit", sum.Length, fit.Progress.FinalParts, hospital => sum.CreateQuery(fit, hospital));
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum)

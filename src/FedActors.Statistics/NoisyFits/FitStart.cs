@@ -31,7 +31,8 @@ internal static class FitStart
             / (informative * count.Patients);
         var rule = ChooseRule(model, state);
         var hospitals = rule == HospitalRule.Pooled ? 0 : count.Hospitals.Count;
-        double[] variances = [1, .. model.Columns.Select(column => GuessVariance(model.Table.Ranges[column], scales[column]))];
+        double[] variances =
+            [1, .. model.Columns.Select(column => GuessVariance(model.Table.Ranges[column], scales[column]))];
         var shape = SymmetricMatrix.FromDiagonal(variances.Times(start.Variance));
         var progress = new FitProgress([start.Intercept - offset, .. new double[model.Columns.Length]], shape)
         {

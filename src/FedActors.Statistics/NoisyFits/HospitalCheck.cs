@@ -28,7 +28,8 @@ internal static class HospitalCheck
         var dispersion = fit.Progress.Deviation * fit.Progress.Deviation;
         var inverse = pooled.Invert(fit.Model.Free);
         var inverseWithin = pooled.Without(found).Invert(fit.Model.Free);
-        return ListSlopes(fit).Any(slope => !ComparesHospitals(pooled, inverse.Multiply(slope), found) && IsShifted(slope));
+        return ListSlopes(fit)
+            .Any(slope => !ComparesHospitals(pooled, inverse.Multiply(slope), found) && IsShifted(slope));
 
         bool IsShifted(double[] slope)
         {

@@ -53,29 +53,33 @@ internal sealed class MeanPredictionStage(NoisyModel model, int[] parameters, do
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    /// <summary>The mean outcome of each arm, and the covariance of two sums of these means.</summary>
+    /// <summary>The mean outcome of each arm, and what estimates a weighted sum of these means.</summary>
     public (double[] Means, Func<double[], NoisyEstimate> Combine) Read(AnalysisState state, NoisyCoefficients fitted)
     {
         var fit = model.Read(state);
         var typical = DescribePatients(fit);
         var (totals, noise) = state.Find<PredictedMeans>()!;
         var weight = Math.Max(totals[^1], Scale * fit.Patients / 2);
-        double[] parts = [.. arms.Select((_, arm) => typical.Centres[arm] + typical.Limits[arm] * totals[arm] / weight)];
+        double[] parts =
+            [.. arms.Select((_, arm) => typical.Centres[arm] + typical.Limits[arm] * totals[arm] / weight)];
         double[] means = [.. parts.Select((part, arm) => arm == 0 ? part : parts[0] + part)];
         return (means, Combine);
 
         NoisyEstimate Combine(double[] factors)
         {
-            var slopes = Vectors.Combine(model.Size, arms.Select((_, arm) => Differentiate(fit, typical, arm)), factors);
+            var slopes =
+                Vectors.Combine(model.Size, arms.Select((_, arm) => Differentiate(fit, typical, arm)), factors);
             var ofModel = fitted.Read(new Combination(slopes, []));
             var mean = Average(typical, Predict);
             var ofPatients = Average(typical, score => PortableMath.Raise(Predict(score) - mean, 2)) / fit.Patients;
             double[] ofParts = [factors.Sum(), .. factors[1..]];
-            var ofSum = ofParts.Zip(typical.Limits, (factor, limit) => PortableMath.Raise(factor * limit * noise / weight, 2));
+            var ofSum =
+                ofParts.Zip(typical.Limits, (factor, limit) => PortableMath.Raise(factor * limit * noise / weight, 2));
             return new NoisyEstimate(
                 factors.Dot(means), ofModel.SamplingVariance + ofPatients, ofModel.NoiseVariance + ofSum.Sum());
 
-            double Predict(double score) => factors.Zip(typical.Shifts, (factor, shift) => factor * Family.Predict(score + shift)).Sum();
+            double Predict(double score) =>
+                factors.Zip(typical.Shifts, (factor, shift) => factor * Family.Predict(score + shift)).Sum();
         }
     }
 
@@ -96,7 +100,8 @@ internal sealed class MeanPredictionStage(NoisyModel model, int[] parameters, do
         double[] row = [1, .. fit.Coordinates.Means[1..]];
         foreach (var (parameter, value) in parameters.Zip(arms[arm]))
             row[parameter] = fit.Scales[parameter - 1].Standardise(value);
-        return row.Times(Average(typical, score => Family.ComputeVariance(Family.Predict(score + typical.Shifts[arm]))));
+        return row.Times(
+            Average(typical, score => Family.ComputeVariance(Family.Predict(score + typical.Shifts[arm]))));
     }
 
     private double[] ListSlopes(CurrentFit fit) =>
@@ -110,7 +115,8 @@ internal sealed class MeanPredictionStage(NoisyModel model, int[] parameters, do
         var ofOthers = others.Dot(fit.Coordinates.Means);
         var ofTreatment = parameters.Sum(parameter => point[parameter] * fit.Scales[parameter - 1].Standardise(0));
         var offset = fit.OffsetScale ?? new ColumnScale(0, 0);
-        var ofHospitals = fit.Progress.Hospitals.Cells.Select(cell => cell.Level * cell.Level).DefaultIfEmpty().Average();
+        var ofHospitals =
+            fit.Progress.Hospitals.Cells.Select(cell => cell.Level * cell.Level).DefaultIfEmpty().Average();
         var variance = fit.Progress.Shape.Multiply(others, others) / fit.Variance - ofOthers * ofOthers;
         var spread = Math.Sqrt(Math.Max(0, variance) + offset.Scale * offset.Scale + ofHospitals);
         var centre = point[0] + ofOthers + ofTreatment + offset.Centre;

@@ -74,7 +74,8 @@ internal sealed record NoisyModel(int Index, NoisyColumns Table, INoisyFamily Fa
     public IAnalysis[] ListStages() => [new WarmUpNewtonSteps(this), .. ListMeasuringStages()];
 
     /// <summary>Null until the fit has begun.</summary>
-    public FitProgress? FindProgress(AnalysisState state) => state.Find<FitsInProgress>()?.Fits.ElementAtOrDefault(Index);
+    public FitProgress? FindProgress(AnalysisState state) =>
+        state.Find<FitsInProgress>()?.Fits.ElementAtOrDefault(Index);
 
     public CurrentFit Read(AnalysisState state) => new(this, state, FindProgress(state)!);
 

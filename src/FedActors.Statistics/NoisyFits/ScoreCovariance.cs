@@ -16,7 +16,8 @@ internal sealed class ScoreCovariance
 
     /// <param name="step">From the point of the sums to the estimate.</param>
     /// <param name="hasLostTerms">Whether that step removes terms, which then add to the residuals.</param>
-    public ScoreCovariance(CurrentFit fit, NoisyDerivatives found, NewtonSystem system, double[] step, bool hasLostTerms)
+    public ScoreCovariance(
+        CurrentFit fit, NoisyDerivatives found, NewtonSystem system, double[] step, bool hasLostTerms)
     {
         var information = system.GetInformation();
         Dispersion = EstimateDispersion(fit, found);

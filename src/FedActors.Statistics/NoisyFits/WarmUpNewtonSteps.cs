@@ -36,7 +36,8 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
     // What a long step adds to the variance of the correction for a propensity model.
     private const double CorrectionDisturbance = 0.02;
 
-    private static readonly SumPhase Short = new(ScoreShare: 0.6, InformationNoise: 0.2, CellNoise: 0.15, HasMeat: false);
+    private static readonly SumPhase Short =
+        new(ScoreShare: 0.6, InformationNoise: 0.2, CellNoise: 0.15, HasMeat: false);
     private static readonly SumPhase Long = Short with { ScoreShare = 0.45, UsesCommonClipFactor = true };
 
     public AnalysisLimits Limits => field ??= new(Steps)
@@ -145,8 +146,8 @@ internal sealed class WarmUpNewtonSteps(NoisyModel model) : IAnalysis
         };
     }
 
-    // A step must not follow a score that is mostly noise. Along a long tail, it would take the extreme rows so far that
-    // they lose their information.
+    // A step must not follow a score that is mostly noise. Along a long tail, it would take the extreme rows so far
+    // that they lose their information.
     private static double[] ShrinkScore(CurrentFit fit, NoisyDerivatives found)
     {
         if (fit.Family.IsLinear)

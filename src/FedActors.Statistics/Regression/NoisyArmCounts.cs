@@ -37,7 +37,8 @@ internal sealed class NoisyArmCounts(
 
     /// <summary>All stages after the first count.</summary>
     /// <param name="afterFit">Those that follow the fit, if it is needed.</param>
-    public IEnumerable<IAnalysis> ListStages(IEnumerable<IAnalysis> afterFit, Contrasts contrasts, AnalysisLimits limits)
+    public IEnumerable<IAnalysis> ListStages(
+        IEnumerable<IAnalysis> afterFit, Contrasts contrasts, AnalysisLimits limits)
     {
         var cells = fit.Cohort.CreateQuestion(2 * names.Length, () => new CellsQuery(fit.Columns));
         var counts = new RepeatedSum(() => new(Repeats)
@@ -46,7 +47,8 @@ internal sealed class NoisyArmCounts(
             Noise = [fit.Cohort.PlanNoise(FinalNewtonSteps.MaxParts, Repeats)],
         }, state => fit.Cohort.CreateSumStep("count", CountParts(state), cells));
         var own = fit.Hospitals == HospitalRule.Pooled ? limits : new AnalysisLimits(MaxRounds: 0);
-        IAnalysis[] counting = [counts, new PublicationStage(own, (state, result) => Publish(state, result, contrasts))];
+        IAnalysis[] counting =
+            [counts, new PublicationStage(own, (state, result) => Publish(state, result, contrasts))];
         if (fit.Hospitals == HospitalRule.Pooled)
             return counting;
         return
@@ -107,7 +109,8 @@ internal sealed class NoisyArmCounts(
     {
         var (totals, noise) = RepeatedSum.Read(state)!;
         var arms = totals.Chunk(2).ToArray();
-        result = fit.Cohort.AddPatients(result, totals.Sum(), arms.Sum(arm => arm[1]), noise * Math.Sqrt(totals.Length));
+        result = fit.Cohort.AddPatients(
+            result, totals.Sum(), arms.Sum(arm => arm[1]), noise * Math.Sqrt(totals.Length));
         result = treatment.WithLabels(model.WithLabels(result, design));
         result = result.Explain($"We compared the risk of {model.Outcome.Name} between the values of {Arm}, from "
             + "noisy counts. Differences and odds ratios have 95% Wald intervals, and risk ratios have Fieller's "

@@ -40,7 +40,8 @@ internal sealed class NoisyBaseline(CurrentFit fit, NoisyCoefficients coefficien
         var family = (NoisyHazards)fit.Family;
         var intervals = family.Ends.Length;
         var weights = DerivativeSum.ReadMean(fit).Times.Weights;
-        return Enumerable.Range(0, intervals).Sum(interval => family.ComputeExposure(interval, time) * Average(interval));
+        return Enumerable.Range(0, intervals)
+            .Sum(interval => family.ComputeExposure(interval, time) * Average(interval));
 
         double Average(int interval)
         {

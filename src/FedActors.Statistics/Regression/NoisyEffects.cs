@@ -29,7 +29,8 @@ internal sealed class NoisyEffects
     /// <param name="slopes">The columns of the fit's free parameters.</param>
     /// <exception cref="Protocol.Faults.FaultException">The treatment is in an interaction.</exception>
     public NoisyEffects(
-        FormulaModel model, Treatment treatment, NoisyModel fit, ImmutableArray<DesignColumn> slopes, NoisyDesign design,
+        FormulaModel model, Treatment treatment, NoisyModel fit, ImmutableArray<DesignColumn> slopes,
+            NoisyDesign design,
         FitBudget budget)
     {
         var own = slopes.Index().Where(column => column.Item.Term!.Variables.Contains(treatment.Variable)).ToList();
@@ -43,7 +44,8 @@ internal sealed class NoisyEffects
         _arms = design.ListLevels(treatment.Arms);
         if (_arms.Length > MaxArms)
             throw NoiseFaults.RefuseUnproven(Key, $"more than {MaxArms} arms", "Merge them with cut().");
-        double[][] values = [.. _arms.Select(arm => own.Select(column => Assign(column.Item.Factors[0], arm)).ToArray())];
+        double[][] values =
+            [.. _arms.Select(arm => own.Select(column => Assign(column.Item.Factors[0], arm)).ToArray())];
         _means = new MeanPredictionStage(fit, _parameters, values);
         budget.Reserve(MeanPredictionStage.Parts);
     }
@@ -79,7 +81,8 @@ internal sealed class NoisyEffects
             .. arms.Select(arm => BoundMean(Publish($"mean:{names[arm]}", means[arm], arm, 1, 0))),
             .. arms.Skip(1).Select(arm => Publish($"difference:{names[arm]}", means[arm] - means[0], arm, 1, -1)),
             .. arms.Skip(1).Select(arm => Publish(
-                $"logRatio:{names[arm]}", Math.Log(means[arm]) - Math.Log(means[0]), arm, 1 / means[arm], -1 / means[0])),
+                $"logRatio:{names[arm]}", Math.Log(
+                    means[arm]) - Math.Log(means[0]), arm, 1 / means[arm], -1 / means[0])),
         ];
         return effects.Aggregate(result, (added, effect) => added.AddEffect(effect));
 

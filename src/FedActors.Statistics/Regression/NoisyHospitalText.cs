@@ -12,7 +12,8 @@ namespace FedActors.Statistics.Regression;
 /// <summary>Says how a fit with differential privacy has treated the hospitals.</summary>
 internal static class NoisyHospitalText
 {
-    private const string Alike = "If patients of different hospitals can be compared directly, set hospitals-alike = true";
+    private const string Alike =
+        "If patients of different hospitals can be compared directly, set hospitals-alike = true";
 
     /// <param name="fit">Null if the job has only counted.</param>
     public static JobResult AddTo(JobResult result, FormulaModel model, CurrentFit? fit)

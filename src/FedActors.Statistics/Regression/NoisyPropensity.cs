@@ -111,8 +111,9 @@ internal sealed class NoisyPropensity : IAnalysis
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         result = result.Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}, with "
-            + $"differential privacy. Rows were weighted for {PropensityWeights.Describe(_estimand)}, without trimming. "
-            + "The standard errors account for both the sampling error and the noise in the propensity scores.");
+            + $"differential privacy. Rows were weighted for {PropensityWeights.Describe(_estimand)}, without "
+            + "trimming. The standard errors account for both the sampling error and the noise in the propensity "
+            + "scores.");
         if (_model.Outcome is { Column.Values: [_, var treated] })
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
         var (totals, noise) = state.Find<NoisyBalance>()!;
@@ -145,7 +146,8 @@ internal sealed class NoisyPropensity : IAnalysis
             var effective = Math.Pow(arm[1] / TotalScale, 2) / (arm[2] / SquaredWeightScale);
             var isClear = arm[2] > 4 * noise;
             return new ArmSizeRow(
-                name, PublishedCount.Unrounded(patients), isClear ? Math.Min(Math.Round(effective), patients) : double.NaN);
+                name, PublishedCount.Unrounded(patients), isClear
+                    ? Math.Min(Math.Round(effective), patients) : double.NaN);
         });
         result = result.Add(BalanceRow.Table.Write(rows)).Add(ArmSizeRow.Table.Write(sizes)).Explain(
             "A standardised mean difference divides by the square root of the mean of both arms' unweighted variances. "

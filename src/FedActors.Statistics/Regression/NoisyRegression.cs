@@ -119,7 +119,10 @@ internal sealed class NoisyRegression
         });
         if (_subgroups is null && _effects?.CreateCounts(Design) is { } counts)
             return [.. stages, .. counts.ListStages([.. _effects.ListStages(), publication], contrasts, limits)];
-        return [.. stages, .. Main.ListStages(), .. _effects?.ListStages() ?? [], .. _subgroups?.ListStages() ?? [], publication];
+        stages.AddRange(Main.ListStages());
+        stages.AddRange(_effects?.ListStages() ?? []);
+        stages.AddRange(_subgroups?.ListStages() ?? []);
+        return [.. stages, publication];
     }
 
     private NoisyCohort CreateCohort(JobContext job)

@@ -58,7 +58,8 @@ internal sealed class NoisyRegressionReport
 
     public JobResult AddTo(JobResult result, Contrasts contrasts)
     {
-        var estimates = Design.Columns.Zip(_terms, (column, term) => new NamedEstimate(column.Name, _coefficients.Read(term)))
+        var estimates =
+            Design.Columns.Zip(_terms, (column, term) => new NamedEstimate(column.Name, _coefficients.Read(term)))
             .ToList();
         result = Model.WithLabels(result, Design) with
         {
@@ -79,7 +80,8 @@ internal sealed class NoisyRegressionReport
         if (_isShown.Contains(false))
             return WarnOfHidden(result);
         result = ScoreText.AddTo(
-            result, Model, Design, [.. shown.Values.Cast<double?>()], _job.Columns.ListLevels, _job.Main.Cohort.Context);
+            result, Model, Design, [.. shown.Values.Cast<double?>()], _job.Columns.ListLevels,
+                _job.Main.Cohort.Context);
         return _job.Main.Times.IsEmpty ? result : new NoisyBaseline(_fit, _coefficients, _state).AddTo(result);
     }
 
@@ -98,7 +100,8 @@ internal sealed class NoisyRegressionReport
     private Combination GetLogRate(int interval)
     {
         var intercept = _coefficients.GetIntercept(interval);
-        return intercept with { Constant = intercept.Constant - Math.Log(((NoisyHazards)_fit.Family).GetWidth(interval)) };
+        return intercept with { Constant =
+            intercept.Constant - Math.Log(((NoisyHazards)_fit.Family).GetWidth(interval)) };
     }
 
     private int[] ListCoefficients(FormulaTerm term) =>
@@ -132,7 +135,8 @@ internal sealed class NoisyRegressionReport
 
         WithoutTermRow Drop(FormulaTerm term)
         {
-            var reduced = new NoisyCoefficients(_fit, [.. _job.Main.Free.Except(ListCoefficients(term).Select(FindParameter))]);
+            var reduced =
+                new NoisyCoefficients(_fit, [.. _job.Main.Free.Except(ListCoefficients(term).Select(FindParameter))]);
             var estimate = reduced.IsShown(slope) ? reduced.Read(slope).Publish("") : JobResult.Term.Hide("");
             return new WithoutTermRow(term.Name, exposure.Name, estimate.Estimate ?? double.NaN,
                 estimate.StandardError ?? double.NaN, estimate.Low ?? double.NaN, estimate.High ?? double.NaN,
@@ -157,14 +161,16 @@ internal sealed class NoisyRegressionReport
         if (_refusal is not null)
         {
             var hasCategory = Model.Formula.Variables.Any(variable => variable.Value.Kind == ValueKind.Category);
-            var ofLevels = hasCategory ? "A rare value of a category can hide all others. Leave it out with where." : null;
+            var ofLevels =
+                hasCategory ? "A rare value of a category can hide all others. Leave it out with where." : null;
             return ["The noise hides all coefficients.", _refusal, _job.Family.AdviseOnNoise(Model), ofLevels];
         }
         string[] numbers = [.. _coefficients.UnresolvedNumbers.Select(parameter => _job.Slopes[parameter - 1].Name)];
         if (numbers.Length > 0)
             return
             [
-                $"The noise hides all coefficients, because the fit could not adjust for {TruncatedList.Quote(numbers)}.",
+                "The noise hides all coefficients, because the fit could not adjust for "
+                    + $"{TruncatedList.Quote(numbers)}.",
                 "Such a variable covers only a small part of its range, or resembles another term.",
                 "Declare a narrower range, or cap it with pmin() and pmax().",
             ];
@@ -178,15 +184,15 @@ internal sealed class NoisyRegressionReport
     private IEnumerable<string> DescribeMethod()
     {
         yield return $"We fitted {Model.Spec.Title}, {Model.Formula.Text}, by a noisy Newton method (after "
-            + "Avella-Medina, Bradshaw and Loh 2023). Each patient's score was clipped, at a length chosen from a noisy "
-            + "histogram.";
+            + "Avella-Medina, Bradshaw and Loh 2023). Each patient's score was clipped, at a length chosen from a "
+            + "noisy histogram.";
         if (_job.IsCox)
             yield return $"The baseline hazard was constant in {_fit.Progress.Ends.Length} intervals with about "
                 + "equally many events, which approximates the partial likelihood.";
         foreach (var sentence in Model.DescribeTerms(_job.Columns.ListLevels))
             yield return sentence;
         var dispersion = _job.Main.HasDispersion ? ", with one estimated dispersion" : "";
-        yield return $"Standard errors are robust (sandwich) as far as the noise allows, and otherwise model-based"
+        yield return "Standard errors are robust (sandwich) as far as the noise allows, and otherwise model-based"
             + $"{dispersion}. They account for the noise, as do the 95% Wald intervals and the two-sided p-values.";
         yield return "A rule on the noisy sums hid coefficients that the noise made unreliable. If a few patients have "
             + "extreme values, clipping can shift an estimate from the ordinary one, and the rule does not detect "

@@ -43,7 +43,8 @@ internal sealed class NoisySubgroups
         if (_arms.Length != 2)
             throw Subgroups.RefuseArms(treatment);
         var slopes = design.ListSlopes(model.Formula);
-        _treatmentParameter = 1 + slopes.Index().First(slope => slope.Item.Term!.Variables[0] == treatment.Variable).Index;
+        _treatmentParameter =
+            1 + slopes.Index().First(slope => slope.Item.Term!.Variables[0] == treatment.Variable).Index;
         foreach (var subgroup in subgroups)
         {
             var columns = design.ListSlopes(subgroup.Model.Formula);
@@ -123,20 +124,23 @@ internal sealed class NoisySubgroups
         var value = subgroup.Variable.Value;
         var covariate = _model.Formula.Terms.FirstOrDefault(
             term => term.Variables is [{ Spline: null } only] && Treatment.IsNamed(only, subgroup.Name))?.Variables[0];
-        var needed = _model.Formula.Variables.Where(variable => variable.Value.Column is not null || variable.Spline is not null)
+        var needed =
+            _model.Formula.Variables.Where(variable => variable.Value.Column is not null || variable.Spline is not null)
             .SelectMany(variable => variable.Value.Columns);
-        var isComplete = value.Kind == ValueKind.Condition && !value.HasArithmetic && !value.Columns.Except(needed).Any();
+        var isComplete =
+            value.Kind == ValueKind.Condition && !value.HasArithmetic && !value.Columns.Except(needed).Any();
         if (covariate is null ? !isComplete : covariate.Value.Kind == ValueKind.Number && levels > 2)
             return null;
-        var mainEffects = columns.Where(column => covariate is null && column.Factors is [var only] && only.Variable == subgroup.Variable);
-        List<DesignColumn> added = [.. mainEffects, .. columns[^(levels - 1)..]];
+        var ofLevels = columns.Where(column => column.Factors is [var only] && only.Variable == subgroup.Variable);
+        List<DesignColumn> added = [.. covariate is null ? ofLevels : [], .. columns[^(levels - 1)..]];
         _extensions.Add([.. Enumerable.Range(0, mainSize), .. Enumerable.Range(mainSize + _shared.Count, added.Count)]);
         _shared.AddRange(added);
         return _extensions.Count - 1;
     }
 
     private bool HasOwnFit(Entry entry, AnalysisState state) =>
-        entry.Extension is not { } extension || _fits[0].FindProgress(state)?.IsFar.ElementAtOrDefault(extension) == true;
+        entry.Extension is not { } extension
+            || _fits[0].FindProgress(state)?.IsFar.ElementAtOrDefault(extension) == true;
 
     // The effect of the treatment in each level.
     private (NoisyCoefficients, Combination[]) Estimate(Entry entry, NoisyModel own, AnalysisState state)
@@ -162,7 +166,8 @@ internal sealed class NoisySubgroups
         return Significance.Describe(name, distance * estimate.Value, Math.Abs(distance) * estimate.StandardError);
     }
 
-    private JobResult AddTest(JobResult result, Variable variable, NoisyCoefficients? coefficients, Combination[] effects)
+    private JobResult AddTest(
+        JobResult result, Variable variable, NoisyCoefficients? coefficients, Combination[] effects)
     {
         var title = Subgroups.Interaction + variable.Name;
         result = Subgroups.AddLabels(result, variable, _model.Labels);
@@ -179,12 +184,15 @@ internal sealed class NoisySubgroups
     // No sum counts the patients of a level.
     private SubgroupRow CreateRow(string name, string subgroup)
     {
-        return new SubgroupRow(name, subgroup, Hide("patients", 1), Hide("events", 1), Hide("patients", 0), Hide("events", 0));
+        return new SubgroupRow(
+            name, subgroup, Hide("patients", 1), Hide("events", 1), Hide("patients", 0), Hide("events", 0));
 
-        NamedValue Hide(string count, int arm) => new($"{count}:{_treatment.Arms.Value.Levels[_arms[arm]]}", double.NaN);
+        NamedValue Hide(string count, int arm) =>
+            new($"{count}:{_treatment.Arms.Value.Levels[_arms[arm]]}", double.NaN);
     }
 
     /// <param name="Columns">The places of its own model's columns, which end with one effect for each level.</param>
     /// <param name="Extension">Its place among the <see cref="Extensions"/>; null if it cannot share sums.</param>
-    private sealed record Entry(Subgroup Subgroup, ImmutableArray<int> Levels, ImmutableArray<int> Columns, int? Extension);
+    private sealed record Entry(
+        Subgroup Subgroup, ImmutableArray<int> Levels, ImmutableArray<int> Columns, int? Extension);
 }

@@ -126,7 +126,8 @@ public sealed class NoisyAnswerTests
     [TestCase($"{Cox} ~ arm", "male", true)]
     [TestCase($"{Cox} ~ arm", "age", false)]
     [TestCase("family = gaussian, formula = \"score ~ arm", "age", true)]
-    public async Task The_estimate_without_a_covariate_is_free_where_it_is_valid(string model, string term, bool isShown)
+    public async Task The_estimate_without_a_covariate_is_free_where_it_is_valid(
+        string model, string term, bool isShown)
     {
         var result = await Observed.RunAsync($"{model} + age + male\"");
 

@@ -15,7 +15,8 @@ public sealed class NoisyHospitalTests
     // The treatment helps everywhere, but the hospitals with the sickest patients give it most often.
     private static readonly NoisyStudy Confounded = new("0.1 + 0.2 * site", Risk);
 
-    private static readonly NoisyStudy OneTreatingHospital = new("(site = 0)::int", "-1 - 0.6 * arm + 0.02 * (age - 65)");
+    private static readonly NoisyStudy OneTreatingHospital =
+        new("(site = 0)::int", "-1 - 0.6 * arm + 0.02 * (age - 65)");
 
     [TestCase("binomial", "dead ~ arm + age", "")]
     [TestCase("binomial", "dead ~ arm", ", effects = arm")]

@@ -33,20 +33,22 @@ public sealed class ReleasedEpsilonTests
         {
             var deviation = step.Noise!.ComputeDeviation(run.Hospitals.Length);
             precision += 1 / (HonestShare * deviation * deviation);
-            standardised.AddRange(released.Zip(await AddClippedAsync(run, step), (sent, sum) => (sent - sum) / deviation));
+            standardised.AddRange(
+                released.Zip(await AddClippedAsync(run, step), (sent, sum) => (sent - sum) / deviation));
         };
 
         var finished = await run.RunAsync(seed: 1);
 
         var charged = run.Run.Budget!.ComputeEpsilon(finished.Rounds.Sum(round => round.BudgetParts));
         var measured = Math.Sqrt(standardised.Average(value => value * value));
-        Assert.That(measured, Is.EqualTo(1).Within(3 / Math.Sqrt(2 * standardised.Count)), "The noise is not as stated.");
+        Assert.That(
+            measured, Is.EqualTo(1).Within(3 / Math.Sqrt(2 * standardised.Count)), "The noise is not as stated.");
         Assert.That(ComputeEpsilon(precision), Is.InRange(0.999 * charged, charged + 1e-9));
         Assert.That(charged, Is.InRange(0.85 * Epsilon, Epsilon));
     }
 
-    // Gaussian sums of sensitivity 1 have the Renyi divergence order × precision / 2. Source: Canonne, Kamath, Steinke,
-    // NeurIPS 2020, Proposition 12.
+    // Gaussian sums of sensitivity 1 have the Renyi divergence order × precision / 2. Source: Canonne, Kamath,
+    // Steinke, NeurIPS 2020, Proposition 12.
     private static double ComputeEpsilon(double precision) => Enumerable.Range(2, 255)
         .Min(order => order * precision / 2 + Math.Log(1 - 1.0 / order) - Math.Log(Delta * order) / (order - 1));
 
