@@ -82,8 +82,11 @@ internal sealed class NoisyValidation : IAnalysis
         ? _cohort.CreateSumStep("count", CountParts, _cohort.CreateQuestion(Outcomes, () => new OutcomeCount()))
         : null;
 
-    public AnalysisState Update(AnalysisState state, DecryptedSum sum) =>
-        state.With(new Counted([.. sum.Totals], sum.Noise));
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum)
+    {
+        DroppedPatients.RequireMostUsed(state, sum.Totals.Sum(), Math.Sqrt(Outcomes) * sum.Noise);
+        return state.With(new Counted([.. sum.Totals], sum.Noise));
+    }
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {

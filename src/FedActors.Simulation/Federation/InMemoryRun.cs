@@ -57,7 +57,8 @@ internal static class InMemoryRun
             var input = new StepInput(hospital, hospitals[hospital], round.Encoding, readiness.Patients)
             {
                 Noise = round.Step.Noise is { } noise
-                    ? new NoiseSource(SecureRandomSource.Instance, noise.WeightCap) : null,
+                    ? new NoiseSource(SecureRandomSource.Instance, noise.WeightCap)
+                    : null,
             };
             var outcome = Wait(round.Step.AnswerAsync(input, vector, cancellationToken));
             lock (sum)

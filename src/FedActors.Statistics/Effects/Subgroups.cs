@@ -51,8 +51,8 @@ internal sealed class Subgroups
 
     public static FaultException RefuseArms(Treatment treatment) =>
         SettingFault.Refuse(AnalysisFaults.ValueNotAllowed, Key,
-        $"Subgroups compare two arms, but '{treatment.Arms.Name}' does not have exactly two values.",
-        "Select two arms with a population, or merge arms in a variable.");
+            $"Subgroups compare two arms, but '{treatment.Arms.Name}' does not have exactly two values.",
+            "Select two arms with a population, or merge arms in a variable.");
 
     /// <summary>The result with the labels of a subgroup's heading and test.</summary>
     public static JobResult AddLabels(JobResult result, Variable subgroup, Labels labels) => result

@@ -94,8 +94,8 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     }
 
     // Beyond the neighbour of the last clear bin, there is only noise.
-    private static (
-        double Inner, double Outer) FindQuantiles(CurrentFit fit, double[] counts, int lastClear, double noise)
+    private static (double Inner, double Outer) FindQuantiles(
+        CurrentFit fit, double[] counts, int lastClear, double noise)
     {
         // The patients beyond the start of each bin. A few more keep each logarithm finite.
         var beyond = new double[Bins + 1];

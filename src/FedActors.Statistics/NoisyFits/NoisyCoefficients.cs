@@ -17,8 +17,9 @@ namespace FedActors.Statistics.NoisyFits;
 internal sealed record Combination(double[] Parameters, double[] Levels, double Constant = 0)
 {
     public Combination Plus(Combination other, double factor = 1) => new(
-        Parameters.Plus(
-            other.Parameters, factor), Levels.Plus(other.Levels, factor), Constant + factor * other.Constant);
+        Parameters.Plus(other.Parameters, factor),
+        Levels.Plus(other.Levels, factor),
+        Constant + factor * other.Constant);
 }
 
 /// <summary>The estimates that follow from the final sums of a fit.</summary>
@@ -155,8 +156,8 @@ internal sealed class NoisyCoefficients
 
     private double ReadNoise(Combination first, Combination second) =>
         _covariance.Noise.Multiply(GetInfluence(first), GetInfluence(second))
-        + _times.Noise.Residual * _times.Noise.Residual * DivideByWeights(
-            first.Levels).Dot(DivideByWeights(second.Levels));
+        + _times.Noise.Residual * _times.Noise.Residual
+        * DivideByWeights(first.Levels).Dot(DivideByWeights(second.Levels));
 
     private double MeasureUncertainty(Combination estimate)
     {

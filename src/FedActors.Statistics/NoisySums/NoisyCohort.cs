@@ -133,8 +133,7 @@ public sealed class NoisyCohort : IAnalysis
         if (Selection.RowRules.Count > 0)
             result = result.Explain("Rows without a usable value in a needed variable were left out.");
         return result.Explain(
-            "With differential privacy, the data checks do not run. The hospitals did not compare their columns, and "
-            + "the job did not check whether the hospital is a confounder or the unit of an exposure.");
+            "With differential privacy, the data checks do not run, so the hospitals did not compare their columns.");
     }
 
     private static void RequireOnlyEpsilon(PrivacyPlan privacy)

@@ -30,8 +30,7 @@ internal sealed class NoisyEffects
     /// <exception cref="Protocol.Faults.FaultException">The treatment is in an interaction.</exception>
     public NoisyEffects(
         FormulaModel model, Treatment treatment, NoisyModel fit, ImmutableArray<DesignColumn> slopes,
-            NoisyDesign design,
-        FitBudget budget)
+        NoisyDesign design, FitBudget budget)
     {
         var own = slopes.Index().Where(column => column.Item.Term!.Variables.Contains(treatment.Variable)).ToList();
         if (own.Exists(column => column.Item.Factors.Length > 1))
@@ -80,9 +79,8 @@ internal sealed class NoisyEffects
         [
             .. arms.Select(arm => BoundMean(Publish($"mean:{names[arm]}", means[arm], arm, 1, 0))),
             .. arms.Skip(1).Select(arm => Publish($"difference:{names[arm]}", means[arm] - means[0], arm, 1, -1)),
-            .. arms.Skip(1).Select(arm => Publish(
-                $"logRatio:{names[arm]}", Math.Log(
-                    means[arm]) - Math.Log(means[0]), arm, 1 / means[arm], -1 / means[0])),
+            .. arms.Skip(1).Select(arm => Publish($"logRatio:{names[arm]}",
+                Math.Log(means[arm]) - Math.Log(means[0]), arm, 1 / means[arm], -1 / means[0])),
         ];
         return effects.Aggregate(result, (added, effect) => added.AddEffect(effect));
 

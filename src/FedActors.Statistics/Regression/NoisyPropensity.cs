@@ -144,10 +144,8 @@ internal sealed class NoisyPropensity : IAnalysis
         {
             var patients = Plan.Model.Cohort.RoundOrSuppress(arm[0] / TotalScale, noise / TotalScale);
             var effective = Math.Pow(arm[1] / TotalScale, 2) / (arm[2] / SquaredWeightScale);
-            var isClear = arm[2] > 4 * noise;
-            return new ArmSizeRow(
-                name, PublishedCount.Unrounded(patients), isClear
-                    ? Math.Min(Math.Round(effective), patients) : double.NaN);
+            var shown = arm[2] > 4 * noise ? Math.Min(Math.Round(effective), patients) : double.NaN;
+            return new ArmSizeRow(name, PublishedCount.Unrounded(patients), shown);
         });
         result = result.Add(BalanceRow.Table.Write(rows)).Add(ArmSizeRow.Table.Write(sizes)).Explain(
             "A standardised mean difference divides by the square root of the mean of both arms' unweighted variances. "

@@ -100,8 +100,8 @@ internal sealed class NoisyRegressionReport
     private Combination GetLogRate(int interval)
     {
         var intercept = _coefficients.GetIntercept(interval);
-        return intercept with { Constant =
-            intercept.Constant - Math.Log(((NoisyHazards)_fit.Family).GetWidth(interval)) };
+        var width = ((NoisyHazards)_fit.Family).GetWidth(interval);
+        return intercept with { Constant = intercept.Constant - Math.Log(width) };
     }
 
     private int[] ListCoefficients(FormulaTerm term) =>
