@@ -1,5 +1,5 @@
 // dotnet tool restore && dotnet cake [--target=Default] [--configuration=Release] [--data=DIR] [--minutes=N] [--seed=N]
-//     [--python-tools=artifacts/python-tools]
+//     [--python-tools=artifacts/python-tools] [--colon=FILE]
 
 #load "packaging/pack.cake"
 #load "tests/performance.cake"
@@ -199,7 +199,7 @@ Task("Coverage").IsDependentOn("Build").Does(() => DotNetTest(analysisTests, new
     Filter = "CoverageTests",
     Loggers = { "console;verbosity=detailed" },
     ArgumentCustomization = ShowOutput,
-    EnvironmentVariables = { ["FEDACTORS_COVERAGE"] = "full" },
+    EnvironmentVariables = { ["FEDACTORS_COVERAGE"] = "full", ["FEDACTORS_COLON"] = Argument("colon", "") },
 }));
 
 // Writes the job settings into hocon/reference.conf, the commands into docs/reference/commands.md, and the faults into docs/reference/errors.md.

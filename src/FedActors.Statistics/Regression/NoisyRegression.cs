@@ -20,7 +20,7 @@ internal sealed class NoisyRegression
     // The main model's share of the budget, relative to another model of its size.
     private const double MainWeight = 2;
 
-    // Rules of thumb. CohortCoverageTests compares them with the coefficients that the fits show, and their widths.
+    // Rules of thumb. CohortCoverageTests compares them with the coefficients that the fits show.
     private const double PatientsPerNoise = 26, EventsPerNoise = 8;
     private const double EvenPatients = 22, EvenPatientsOfHazards = 45, PropensityFactor = 3;
 

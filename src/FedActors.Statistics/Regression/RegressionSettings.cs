@@ -52,7 +52,7 @@ public sealed record RegressionSettings(
     public ImmutableArray<double> Times { get; init; } = [];
 
     [Setting("The term of the treatment. The result then has each arm's mean outcome, and its difference and ratio to "
-        + "the first arm. With differential privacy, the formula has only this term.", Example = "arm")]
+        + "the first arm. With differential privacy, it must not be in an interaction.", Example = "arm")]
     [Caption("Estimates the effect of", SettingText.Expression)]
     public string? Effects { get; init; }
 

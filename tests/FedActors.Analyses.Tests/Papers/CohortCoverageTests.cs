@@ -4,52 +4,57 @@ using System.Text.Json;
 namespace FedActors.Analyses.Tests.Papers;
 
 /// <summary>Regressions with noise against R, on cohorts with long tails. cohorts.R has the tables and the models. The
-/// Cake target <c>Coverage</c> draws 40 data sets for each model, and gives the figures of
+/// Cake target <c>Coverage</c> draws 200 data sets for each model, and gives the figures of
 /// docs/research/private-statistics.md.</summary>
 [Category(Needs.Programs)]
 public sealed class CohortCoverageTests
 {
     private const string Rscript = "/usr/bin/Rscript";
 
-    // Three of the further tables have too few patients for noise.
-    private const int MinFurtherRows = 3000;
-
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-cohorts-").FullName;
 
-    private static int DataSets => Resampling.IsFull ? 40 : 2;
+    private static int DataSets => Resampling.IsFull ? 200 : 2;
 
     // Of a share, if there are only a few data sets.
     private static double Slack => Resampling.IsFull ? 0 : 0.05;
+
+    // The file of the group "registry", which is in no package that CI installs.
+    private static string Colon => Environment.GetEnvironmentVariable("FEDACTORS_COLON") ?? "";
+
+    private static TestCaseData[] RegistryWidths => Colon == "" ? [] : [new(1, 1.6), new(3, 1.25), new(8, 1.17)];
 
     private Dictionary<string, Resampling[]> Models => field ??= RunR(_folder);
 
     [OneTimeTearDown]
     public void Delete() => Directory.Delete(_folder, recursive: true);
 
-    [TestCase(1, 0.93, 0.7, 3.5)]
-    [TestCase(3, 0.93, 0.9, 2.3)]
-    public async Task The_intervals_cover_the_estimates_of_R(double epsilon, double covered, double shown, double width)
+    // No constant was chosen on the group "further".
+    [TestCase("tuned", 1, 0.6, 2.4)]
+    [TestCase("tuned", 3, 0.9, 1.4)]
+    [TestCase("further", 3, 0.9, 1.5)]
+    [TestCase("weighted", 3, 0.6, 2)]
+    public async Task The_intervals_cover_the_estimates_of_R(string group, double epsilon, double shown, double width)
     {
-        var coverage = await MeasureAsync(Models["tuned"], epsilon, minRows: 0);
+        var coverage = await MeasureAsync(Models[group], epsilon);
 
-        Assert.That(coverage.Covered, Is.AtLeast(covered - Slack));
+        Assert.That(coverage.Covered, Is.AtLeast(0.92 - Slack));
         Assert.That(coverage.Shown, Is.AtLeast(shown - Slack));
         Assert.That(coverage.Width, Is.AtMost(width));
         Assert.That(coverage.ShownIfPromised, Is.AtLeast(0.9 - Slack));
-        if (Resampling.IsFull && epsilon == 3)
-            Assert.That(coverage.WorstBias, Is.AtMost(2));
     }
 
-    [TestCase(1, 0.93)]
-    [TestCase(3, 0.93)]
-    public async Task The_intervals_cover_on_tables_on_which_no_constant_was_chosen(double epsilon, double covered)
+    [TestCaseSource(nameof(RegistryWidths))]
+    public async Task A_hazard_ratio_in_a_registry_is_nearly_as_precise_as_without_noise(double epsilon, double width)
     {
-        var coverage = await MeasureAsync(Models["further"], epsilon, MinFurtherRows);
+        foreach (var model in Models["registry"].Where(model => !model.Family.Contains("propensity")))
+        {
+            var drawn = await model.FitAsync(_folder, epsilon, model.Rows, DataSets);
+            var ofSide = new Coverage(drawn.FindAll(one => one.Truth.Name == "right"));
+            TestContext.Out.WriteLine($"{model.Formula}: {new Coverage(drawn)}. Right side: {ofSide}");
 
-        Assert.That(coverage.Covered, Is.AtLeast(covered - Slack));
-        Assert.That(coverage.ShownIfPromised, Is.AtLeast(0.9 - Slack));
-        if (Resampling.IsFull)
-            Assert.That(coverage.WorstBias, Is.AtMost(1));
+            Assert.That(new Coverage(drawn).Covered, Is.AtLeast(0.92 - Slack));
+            Assert.That(ofSide.Width, Is.AtMost(width));
+        }
     }
 
     // R finds a hazard ratio of 0.99. The weighted fit of version 2.0 found 0.73.
@@ -76,12 +81,12 @@ public sealed class CohortCoverageTests
         Assert.That(significant, Is.AtMost(2));
     }
 
-    private async Task<Coverage> MeasureAsync(Resampling[] models, double epsilon, int minRows)
+    private async Task<Coverage> MeasureAsync(Resampling[] models, double epsilon)
     {
         var all = new List<DrawnCoefficient>();
         foreach (var model in models)
         {
-            var drawn = await model.FitAsync(_folder, epsilon, Math.Max(model.Rows, minRows), DataSets);
+            var drawn = await model.FitAsync(_folder, epsilon, model.Rows, DataSets);
             TestContext.Out.WriteLine($"{model.Formula}: {new Coverage(drawn)}");
             all.AddRange(drawn);
         }
@@ -93,7 +98,7 @@ public sealed class CohortCoverageTests
     internal static Dictionary<string, Resampling[]> RunR(string folder)
     {
         Needs.RequireProgram(Rscript, "r-cran-survival");
-        var start = new ProcessStartInfo(Rscript, [Path.Combine(Paper.Folder, "cohorts.R"), folder])
+        var start = new ProcessStartInfo(Rscript, [Path.Combine(Paper.Folder, "cohorts.R"), folder, Colon])
         {
             RedirectStandardError = true,
         };

@@ -1,6 +1,6 @@
 namespace FedActors.Analyses.Tests.Papers;
 
-/// <summary>Regressions with epsilon 1 against the exact fit, on two trials. The Cake target <c>Coverage</c> draws 100
+/// <summary>Regressions with epsilon 1 against the exact fit, on two trials. The Cake target <c>Coverage</c> draws 200
 /// data sets for each model, and gives the figures of docs/research/private-statistics.md.</summary>
 [Category(Needs.SharedData)]
 public sealed class CoverageTests
@@ -44,7 +44,7 @@ public sealed class CoverageTests
         QUOTES
         """;
 
-    private static int DataSets => Resampling.IsFull ? 100 : 4;
+    private static int DataSets => Resampling.IsFull ? 200 : 4;
 
     private static double MinCoverage => Resampling.IsFull ? 0.92 : 0.75;
 

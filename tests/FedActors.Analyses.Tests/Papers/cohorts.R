@@ -99,7 +99,7 @@ models <- list(
     c("nafld1", "gaussian", "bmi ~ male", "male ~ age + nafld", "ate"),
     c("colon", "cox", "Surv(days, died) ~ obstruct + age", "obstruct ~ age + male", "ate")))
 
-if (!is.na(registry)) {
+if (!registry %in% c(NA, "")) {
   tables$registry <- with(get(load(registry, environment())), data.frame(age, sex = factor(sex), year = yydx,
     stage = factor(stage, c("Localised", "Regional", "Distant")), right = c(1, 1, 0, NA)[subsite], months = surv_mm,
     died = as.integer(startsWith(as.character(status), "Dead"))))
