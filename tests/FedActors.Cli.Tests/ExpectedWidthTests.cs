@@ -38,7 +38,7 @@ public sealed class ExpectedWidthTests
         File.WriteAllText(job, $"job {{ name = clinic, family = binomial, formula = \"died ~ x + z\"\n{Keys} }}");
 
         var widening = Array.ConvertAll([1000, 100_000], patients =>
-            (double)Run("privacy", "plan", job, "--hospitals", "4", "--set", $"job.patients={patients}")["widening"]!);
+            (double)Run("privacy", "plan", job, "--set", $"job.patients={patients}")["widening"]!);
 
         Assert.That(widening[0], Is.GreaterThan(1.1));
         Assert.That(widening[1], Is.InRange(1, 1.01));

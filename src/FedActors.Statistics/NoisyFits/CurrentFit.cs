@@ -1,5 +1,4 @@
 using FedActors.Core.Steps;
-using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.PrivateQueries;
 

@@ -1,10 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
-using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.NoisyFits;
-using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Checks;
 
 namespace FedActors.Statistics.Regression;

@@ -10,7 +10,6 @@ using FedActors.Statistics.Families;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
-using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.PrivateQueries;

@@ -4,7 +4,6 @@ using FedActors.Protocol.Text;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.Inference;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;

@@ -6,7 +6,6 @@ using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Inference;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
-using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 
