@@ -22,7 +22,7 @@ internal sealed class NoisyComparison
     private const int MaxCells = 8192, MinIntervals = 2, StratifiedParts = 380;
 
     // With this many affordable intervals, strata cost the test and the curves little.
-    private const int AmpleIntervals = 12;
+    private const int AmpleIntervals = 30;
 
     // Weights balance the hospitals if a smaller share of each group would have to move.
     private const double MaxDistance = 0.1;

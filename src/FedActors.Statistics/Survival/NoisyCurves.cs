@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
@@ -147,7 +148,11 @@ internal sealed class NoisyCurves
     {
         var affordable =
             CountAffordable(state, _survival.HasWeights ? UsualWeightedParts : UsualParts, _survival.Groups);
-        return (int)Math.Clamp(affordable, MinIntervals, MaxIntervals);
+        var events = NoisyCurveSum.ReadFirstCount(state).Events / _survival.Groups;
+
+        // The noise grows with the intervals, and the variance of the interpolation falls with their square.
+        var balanced = PortableMath.Exp(PortableMath.Log(affordable * events / 2) / 3);
+        return (int)Math.Clamp(Math.Min(affordable, balanced), MinIntervals, MaxIntervals);
     }
 
     // The job's times end intervals too, so that their points need no interpolation.

@@ -76,8 +76,14 @@ internal sealed class NoisyTimeSearch(NoisyCohort cohort, Expression time, Func<
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    private static double ComputeUsualCount(AnalysisState state, int intervals) => Math.Max(
-        NoisyCurveSum.ReadFirstCount(state).Patients / intervals, MinSignalToNoise * state.Find<Exits>()!.Noise);
+    // A heavy tie needs only one interval, and leaves the others to the remaining patients.
+    private static double ComputeUsualCount(AnalysisState state, int intervals)
+    {
+        var exits = state.Find<Exits>()!;
+        var patients = NoisyCurveSum.ReadFirstCount(state).Patients;
+        var spread = patients - Math.Max(0, exits.Counts.Max() - patients / intervals);
+        return Math.Max(Math.Max(spread, patients / 4) / intervals, MinSignalToNoise * exits.Noise);
+    }
 
     private NoisyTimeGrid CreateGrid(IEnumerable<double> ends) =>
         new([.. NoisyTimeGrid.Thin([.. ends.Distinct().Order()], MaxEnds)], time.Step ?? CurveReport.DefaultStep);

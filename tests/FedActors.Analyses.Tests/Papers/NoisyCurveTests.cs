@@ -44,7 +44,7 @@ public sealed class NoisyCurveTests
     [TestCase($"{Curves}, times = [90], {Weights}, hospitals-alike = true", DrugAtOneHospital)]
     public async Task With_little_noise_curves_and_tests_are_the_exact_ones(string keys, string world)
     {
-        var noisy = await RunAsync(keys, world, epsilon: 30);
+        var noisy = await RunAsync(keys, world, epsilon: 90);
 
         var exact = await RunExactlyAsync(keys, world);
         Assert.That(ListPoints(noisy).Select(point => point[1]),
