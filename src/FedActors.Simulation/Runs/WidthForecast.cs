@@ -1,7 +1,6 @@
 using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
 using FedActors.Simulation.Federation;
 using FedActors.Simulation.Patients;
