@@ -8,7 +8,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Hospitals;
-using FedActors.Statistics.Inference;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Checks;
