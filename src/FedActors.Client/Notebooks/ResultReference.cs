@@ -29,6 +29,8 @@ internal sealed record ResultReference(string Name, string Folder, JsonNode? Job
             model[ModelFolder.Key] = tested.Folder;
         foreach (var (key, value) in job)
         {
+            if (key.Replace('_', '-') == JobSource.CompareKey && Find(value) is { } compared)
+                keys[key] = new JsonObject { [ModelFolder.Key] = compared.Folder };
             if (key.Replace('_', '-') != JobSource.StartKey || Find(value) is not { } earlier)
                 continue;
             PatientDataMark.ThrowIfMarked(Path.Combine(earlier.Folder, "model.safetensors"), key);

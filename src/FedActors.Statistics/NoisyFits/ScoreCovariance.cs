@@ -16,7 +16,8 @@ internal sealed class ScoreCovariance
 
     /// <param name="step">From the point of the sums to the estimate.</param>
     /// <param name="hasLostTerms">Whether that step removes terms, which then add to the residuals.</param>
-    public ScoreCovariance(CurrentFit fit, NoisyDerivatives found, NewtonSystem system, double[] step, bool hasLostTerms)
+    public ScoreCovariance(
+        CurrentFit fit, NoisyDerivatives found, NewtonSystem system, double[] step, bool hasLostTerms)
     {
         var information = system.GetInformation();
         Dispersion = EstimateDispersion(fit, found);
@@ -68,6 +69,10 @@ internal sealed class ScoreCovariance
     {
         if (fit.Propensity is not { } propensity)
             return noise;
+
+        // Only overlap weights have a bound. The others have a long tail of their own.
+        if (!fit.Model.Propensity!.FavoursUntreated)
+            noise = noise.Multiply(1 + MaxTailAllowance);
         var variance = new NoisyCoefficients(propensity).PointNoise;
         return found.Cross.Aggregate(noise, (sum, derivative) => sum.AddOuter(derivative, variance));
     }

@@ -1,10 +1,8 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
-using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.Hospitals;
 using FedActors.Statistics.NoisyFits;
-using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Checks;
 
 namespace FedActors.Statistics.Regression;
@@ -12,7 +10,8 @@ namespace FedActors.Statistics.Regression;
 /// <summary>Says how a fit with differential privacy has treated the hospitals.</summary>
 internal static class NoisyHospitalText
 {
-    private const string Alike = "If patients of different hospitals can be compared directly, set hospitals-alike = true";
+    private const string Alike =
+        "If patients of different hospitals can be compared directly, set hospitals-alike = true";
 
     /// <param name="fit">Null if the job has only counted.</param>
     public static JobResult AddTo(JobResult result, FormulaModel model, CurrentFit? fit)

@@ -10,7 +10,6 @@ using FedActors.Statistics.Families;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
-using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
 using FedActors.Tables.PrivateQueries;
@@ -111,8 +110,9 @@ internal sealed class NoisyPropensity : IAnalysis
     public JobResult Finish(AnalysisState state, JobResult result)
     {
         result = result.Explain($"Propensity scores came from the logistic regression {_model.Formula.Text}, with "
-            + $"differential privacy. Rows were weighted for {PropensityWeights.Describe(_estimand)}, without trimming. "
-            + "The standard errors account for both the sampling error and the noise in the propensity scores.");
+            + $"differential privacy. Rows were weighted for {PropensityWeights.Describe(_estimand)}, without "
+            + "trimming. The standard errors account for both the sampling error and the noise in the propensity "
+            + "scores.");
         if (_model.Outcome is { Column.Values: [_, var treated] })
             result = result.Explain($"Treated means {_model.Outcome.Name} = {treated}.");
         var (totals, noise) = state.Find<NoisyBalance>()!;
@@ -143,9 +143,8 @@ internal sealed class NoisyPropensity : IAnalysis
         {
             var patients = Plan.Model.Cohort.RoundOrSuppress(arm[0] / TotalScale, noise / TotalScale);
             var effective = Math.Pow(arm[1] / TotalScale, 2) / (arm[2] / SquaredWeightScale);
-            var isClear = arm[2] > 4 * noise;
-            return new ArmSizeRow(
-                name, PublishedCount.Unrounded(patients), isClear ? Math.Min(Math.Round(effective), patients) : double.NaN);
+            var shown = arm[2] > 4 * noise ? Math.Min(Math.Round(effective), patients) : double.NaN;
+            return new ArmSizeRow(name, PublishedCount.Unrounded(patients), shown);
         });
         result = result.Add(BalanceRow.Table.Write(rows)).Add(ArmSizeRow.Table.Write(sizes)).Explain(
             "A standardised mean difference divides by the square root of the mean of both arms' unweighted variances. "

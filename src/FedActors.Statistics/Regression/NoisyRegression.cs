@@ -20,7 +20,7 @@ internal sealed class NoisyRegression
     // The main model's share of the budget, relative to another model of its size.
     private const double MainWeight = 2;
 
-    // Rules of thumb. CohortCoverageTests compares them with the coefficients that the fits show, and their widths.
+    // Rules of thumb. CohortCoverageTests compares them with the coefficients that the fits show.
     private const double PatientsPerNoise = 26, EventsPerNoise = 8;
     private const double EvenPatients = 22, EvenPatientsOfHazards = 45, PropensityFactor = 3;
 
@@ -119,7 +119,10 @@ internal sealed class NoisyRegression
         });
         if (_subgroups is null && _effects?.CreateCounts(Design) is { } counts)
             return [.. stages, .. counts.ListStages([.. _effects.ListStages(), publication], contrasts, limits)];
-        return [.. stages, .. Main.ListStages(), .. _effects?.ListStages() ?? [], .. _subgroups?.ListStages() ?? [], publication];
+        stages.AddRange(Main.ListStages());
+        stages.AddRange(_effects?.ListStages() ?? []);
+        stages.AddRange(_subgroups?.ListStages() ?? []);
+        return [.. stages, publication];
     }
 
     private NoisyCohort CreateCohort(JobContext job)
