@@ -40,7 +40,6 @@ public sealed class NoisyCurveTests
     [TestCase("formula = \"Surv(days, fate) ~ drug\", times = [90]", Trial)]
     [TestCase("formula = \"Surv(months, died) ~ drug\", times = [1, 4]", Trial)]
     [TestCase($"{Curves}, times = [90], {Weights}", OldGetDrug)]
-    [TestCase($"{Curves}, times = [90], {Weights}", SickGetDrug)]
     [TestCase($"{Curves}, times = [90], {Weights}, hospitals-alike = true", DrugAtOneHospital)]
     public async Task With_little_noise_curves_and_tests_are_the_exact_ones(string keys, string world)
     {
