@@ -51,7 +51,7 @@ public static class Figures
             return null;
         rows[^1] = rows[^1] with { IsSummary = true };
         var caption = $"The effect of “{effects.Treatment}” on “{result.FindRole(ResultRoles.Outcome)}” in subgroups, "
-            + $"with 95% intervals. The arms show {effects.SubgroupCounts}.";
+            + $"with 95% intervals. {effects.SubgroupLegend}";
 
         // No job says whether its outcome is wanted, so the caption says what the labels assume.
         var hasEvents = result.Ratio is not null && effects.HasEventCounts;
@@ -60,8 +60,8 @@ public static class Figures
         return CreateForest(result, "subgroups", result.ExplainCounts(caption), rows) with
         {
             Heads = [.. effects.SubgroupArmHeaders, EffectText.GetColumnHeader(result), "p for interaction"],
-            CellsBefore = 2,
-            Sides = [.. effects.SubgroupArmHeaders.Select(arm => hasEvents ? $"Favours {arm}" : $"Lower with {arm}")],
+            CellsBefore = effects.SubgroupArmHeaders.Length,
+            Sides = [.. effects.SubgroupArms.Select(arm => hasEvents ? $"Favours {arm}" : $"Lower with {arm}")],
         };
     }
 

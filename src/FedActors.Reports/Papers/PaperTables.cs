@@ -7,6 +7,7 @@ using FedActors.Statistics.Describe;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.BySubgroup;
+using FedActors.Statistics.Evaluation.Comparison;
 using FedActors.Statistics.Evaluation.Measures;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.Imputation;
@@ -40,6 +41,13 @@ public static class PaperTables
         ["residualSd"] = "Standard deviation within hospitals",
     };
 
+    private static readonly Dictionary<string, string> ComparisonLabels = new()
+    {
+        ["auroc"] = "AUROC",
+        ["c-index"] = "C-index",
+        ["mse"] = "Mean squared error",
+    };
+
     // Result tables that have a custom layout, here or elsewhere in the report, or that are only exported as CSV. All
     // other tables get the generic layout.
     private static readonly string[] TablesWithCustomLayout =
@@ -49,7 +57,8 @@ public static class PaperTables
         HospitalEstimateRow.Table.Name, StatisticRow.Fit.Name, StatisticRow.Validation.Name, NoiseRow.Table.Name,
         ThresholdRow.Table.Name, LabelRow.Table.Name, ConfusionRow.Table.Name, PatientsRow.Table.Name,
         ArmRow.Table.Name, MedianRow.Table.Name, PerformanceRow.Table.Name, BaselineRow.Table.Name,
-        RiskCalibrationRow.Table.Name, HazardRatioRow.Table.Name,
+        RiskCalibrationRow.Table.Name, HazardRatioRow.Table.Name, WithoutTermRow.Table.Name,
+        ComparisonRow.Table.Name,
     ];
 
     /// <summary>The tables for a manuscript. The main answer comes first. Empty for a trained model, because its
@@ -65,11 +74,11 @@ public static class PaperTables
         var isValidation = result.Formula is null;
         TextTable?[] tables =
         [
-            isValidation ? metrics : null, EvaluationTables.WriteRisks(result),
+            isValidation ? metrics : null, CreateComparisonTable(result), EvaluationTables.WriteRisks(result),
             OutcomeTable.Write(result), CreateHazardRatioTable(result),
             effects.TabulateArms(), effects.TabulateSubgroups(), CreateTermsTable(result), effects.TabulateContrasts(),
             CreateImputationTable(result), CreateCurvesTable(result), CreateMediansTable(result),
-            CreateBaselineTable(result),
+            CreateBaselineTable(result), CreateWithoutTermTable(result),
             .. result.Tables.Where(table => !TablesWithCustomLayout.Contains(table.Name)).Select(FormatGeneric),
             CreateTestsTable(result), CreateLogRankTable(result), isValidation ? null : metrics,
             CreateBalanceTable(result), CreateHeterogeneityTable(result), CreateFitTable(result),
@@ -254,11 +263,14 @@ public static class PaperTables
     {
         var table = CreateTable(
             result, MedianRow.Table, "Median time to event", ["Group", $"{Figures.GetTimeLabel(result)} (95% CI)"],
-            row => [result.NameParts(row.Group),
-                $"{FormatTime(row.Median)} ({FormatTime(row.Lower)} to {FormatTime(row.Upper)})"]);
+            row => [result.NameParts(row.Group), FormatMedian(row)]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
         var note = "A dash means that the time was not reached or the group is too small.";
         return isReached ? table! with { Note = note } : null;
+
+        static string FormatMedian(MedianRow row) => double.IsNaN(row.Median) && double.IsNaN(row.Lower)
+            ? ResultText.Dash
+            : $"{FormatTime(row.Median)} ({FormatTime(row.Lower)} to {FormatTime(row.Upper)})";
 
         static string FormatTime(double time) =>
             double.IsNaN(time) ? ResultText.Dash : ResultText.Significant(time, digits: 4);
@@ -269,6 +281,36 @@ public static class PaperTables
         row => [ResultText.Significant(row.Time, 6), ResultText.Significant(row.Survival, 4),
             ResultText.Significant(row.Centre, 6)],
         "A patient’s risk is 1 − baseline survival ^ exp(linear predictor − centre).");
+
+    private static TextTable? CreateWithoutTermTable(JobResult result)
+    {
+        if (WithoutTermRow.Table.Read(result) is not [var first, ..])
+            return null;
+        return CreateTable(
+            result, WithoutTermRow.Table, $"“{result.Label(first.Term)}” with one covariate left out",
+            ["Left out", EffectText.GetColumnHeader(result), "p"],
+            row => [result.Label(row.Without), EffectText.Write(result, row.Estimate, row.Low, row.High),
+                ResultText.PValue(row.P)],
+            "These estimates cost no further privacy budget. A dash means that the model without this covariate "
+                + "needs a job of its own. CI: confidence interval.");
+    }
+
+    private static TextTable? CreateComparisonTable(JobResult result)
+    {
+        return CreateTable(
+            result, ComparisonRow.Table, "Comparison of two predictions",
+            ["Metric", "This prediction", "Compared with", "Difference (95% CI)", "p"], FormatRow,
+            "Both predictions were evaluated on the same patients, so the difference is paired.");
+
+        static string[] FormatRow(ComparisonRow row)
+        {
+            var difference = ResultText.WithInterval(row.Difference, new Interval(row.Low, row.High), Format);
+            var name = ComparisonLabels.GetValueOrDefault(row.Metric, row.Metric);
+            return [name, Format(row.Model), Format(row.ComparedWith), difference, ResultText.PValue(row.P)];
+
+            string Format(double value) => ResultText.Estimate(value, row.High - row.Low);
+        }
+    }
 
     private static TextTable? CreateLogRankTable(JobResult result) => CreateTable(
         result, LogRankRow.Table, "Observed and expected events",
@@ -307,10 +349,13 @@ public static class PaperTables
             return null;
         var sizes = ArmSizeRow.Table.Read(result)
             .Select(arm => $"{result.FormatCount(arm.EffectiveSize)} of {result.FormatCount(arm.Rows)} {arm.Group}");
+        var noise = result.Privacy.Epsilon is null
+            ? ""
+            : "The noise alone can move an SMD, by as much as the methods state. ";
         return table with
         {
             Note = "Means, and standardised mean differences (SMD) of treated minus untreated. The effective sample "
-                + $"size is {string.Join(", and ", sizes)}. {result.ExplainCounts()}".TrimEnd(),
+                + $"size is {string.Join(", and ", sizes)}. {noise}{result.ExplainCounts()}".TrimEnd(),
         };
     }
 

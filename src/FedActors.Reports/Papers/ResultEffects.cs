@@ -8,7 +8,7 @@ namespace FedActors.Reports.Papers;
 
 /// <summary>One row of the subgroups' table and figure.</summary>
 /// <param name="Effect">Null for the heading of a subgroup.</param>
-/// <param name="Arms">Such as "49/407", for the treated and then for the reference.</param>
+/// <param name="Arms">Such as "49/407", for the treated and then for the reference. Empty without counts.</param>
 /// <param name="Interaction">The p-value, in a heading.</param>
 internal sealed record SubgroupLine(string Label, JobResult.Term? Effect, string[] Arms, string Interaction = "");
 
@@ -45,11 +45,17 @@ internal sealed class ResultEffects
         _ => "mean",
     };
 
-    /// <summary>The column headers for <see cref="SubgroupLine.Arms"/>.</summary>
-    public string[] SubgroupArmHeaders => [GetArmLabel(Overall.Arm), GetArmLabel(Overall.ReferenceArm)];
+    /// <summary>The treated arm, and then the reference.</summary>
+    public string[] SubgroupArms => [GetArmLabel(Overall.Arm), GetArmLabel(Overall.ReferenceArm)];
 
-    /// <summary>What the cells of <see cref="SubgroupLine.Arms"/> count.</summary>
-    public string SubgroupCounts => HasEventCounts ? "events/patients" : "patients";
+    /// <summary>The column headers for <see cref="SubgroupLine.Arms"/>.</summary>
+    public string[] SubgroupArmHeaders => HasSubgroupCounts ? SubgroupArms : [];
+
+    /// <summary>A sentence that says what the cells of <see cref="SubgroupLine.Arms"/> count, or else which arms are
+    /// compared.</summary>
+    public string SubgroupLegend => HasSubgroupCounts
+        ? $"The arms show {(HasEventCounts ? "events/patients" : "patients")}."
+        : $"Each estimate compares “{SubgroupArms[0]}” with “{SubgroupArms[1]}”.";
 
     /// <summary>Whether the subgroups have events. Any of their counts can be hidden.</summary>
     public bool HasEventCounts => ArmRow.Table.IsIn(_result) || _result.Patients?.Events is not null
@@ -61,6 +67,9 @@ internal sealed class ResultEffects
 
     // The model has covariates besides the treatment arms.
     private bool IsAdjusted => _result.ListSlopes().Count() > ListDifferences().Count();
+
+    // A job with differential privacy spends no budget on these counts.
+    private bool HasSubgroupCounts => _result.Privacy.Epsilon is null;
 
     private SubgroupRow Overall => _subgroups.Single(row => row.Name == SubgroupRow.All);
 
@@ -145,7 +154,7 @@ internal sealed class ResultEffects
         return new TextTable("subgroups-table", $"“{_result.FindRole(ResultRoles.Outcome)}” in subgroups", headers,
             [.. rows])
         {
-            Note = $"The arms show {SubgroupCounts}, and the estimates are adjusted as in the main model. "
+            Note = $"{SubgroupLegend} The estimates are adjusted as in the main model. "
                 + "Judge a subgroup by its interaction test rather than by its own interval. No p-value is adjusted "
                 + $"for multiple testing. {EffectText.ExplainDash(_result, rows)}"
                 + _result.ExplainCounts("CI: confidence interval."),
@@ -159,7 +168,8 @@ internal sealed class ResultEffects
         {
             var test = _result.Tests?.FirstOrDefault(resultTest => resultTest.Name == $"interaction: {subgroup.Key}");
             var heading = _result.Labels?.GetValueOrDefault(ResultRoles.NameSubgroup(subgroup.Key)) ?? subgroup.Key;
-            yield return new SubgroupLine(heading, Effect: null, ["", ""], ResultText.PValue(test?.P));
+            var blanks = Array.ConvertAll(SubgroupArmHeaders, _ => "");
+            yield return new SubgroupLine(heading, Effect: null, blanks, ResultText.PValue(test?.P));
             foreach (var row in subgroup)
                 yield return CreateSubgroupLine($"  {_result.Label(row.Name)}", row);
         }
@@ -193,7 +203,7 @@ internal sealed class ResultEffects
             return null;
         var effect = EffectText.Write(_result, _effectsByName[SubgroupRow.All], ResultText.NamedInterval);
         return $"{ResultText.Capitalize(_result.Ratio ?? "difference")} {effect}, "
-            + $"{string.Join(" vs ", SubgroupArmHeaders)}";
+            + $"{string.Join(" vs ", SubgroupArms)}";
     }
 
     /// <summary>Returns an arm's label. An ambiguous label, such as "yes" or "B", is prefixed with the treatment.
@@ -227,7 +237,9 @@ internal sealed class ResultEffects
 
     private SubgroupLine CreateSubgroupLine(string label, SubgroupRow row) => new(
         label, _effectsByName[row.Name],
-        [FormatCounts(row.Events, row.Patients), FormatCounts(row.ReferenceEvents, row.ReferencePatients)]);
+        HasSubgroupCounts
+            ? [FormatCounts(row.Events, row.Patients), FormatCounts(row.ReferenceEvents, row.ReferencePatients)]
+            : []);
 
     private string FormatCounts(NamedValue events, NamedValue patients) => HasEventCounts
         ? $"{_result.FormatCount(events.Value)}/{_result.FormatCount(patients.Value)}"

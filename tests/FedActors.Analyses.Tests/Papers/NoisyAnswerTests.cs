@@ -117,7 +117,7 @@ public sealed class NoisyAnswerTests
         Assert.That((test.Name, test.Df), Is.EqualTo((exactTest.Name, exactTest.Df)));
         Assert.That(Math.Sqrt(test.Statistic), Is.EqualTo(Math.Sqrt(exactTest.Statistic)).Within(1.2).Or
             .EqualTo(Math.Sqrt(exactTest.Statistic)).Within(30).Percent);
-        Assert.That(PageRenderer.Render(noisy), Does.Contain("Interaction with"));
+        Assert.That(PageRenderer.Render(noisy), Does.Contain("Interaction with").And.Not.Contain("–/–"));
 
         static int CountSums(JobResult result) => result.Steps.Sum(step => step.Rounds);
     }
@@ -135,5 +135,6 @@ public sealed class NoisyAnswerTests
         var exact = Find(await Observed.RunExactlyAsync($"{model} + age + male - {term}\""), "arm");
         Assert.That(row.Estimate, isShown ? Is.EqualTo(exact.Estimate).Within(row.StandardError) : Is.NaN);
         Assert.That(row.StandardError / exact.StandardError, isShown ? Is.InRange(0.95, 1.3) : Is.NaN);
+        Assert.That(PageRenderer.Render(result), Does.Contain("with one covariate left out"));
     }
 }
