@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using FedActors.Core.Results;
 using FedActors.Simulation.Rehearsals;
+using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Regression;
 
 namespace FedActors.EndToEnd.Tests.Samples;
