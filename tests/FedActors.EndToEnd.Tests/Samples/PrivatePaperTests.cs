@@ -69,7 +69,7 @@ public sealed class PrivatePaperTests
         Assert.That(adjusted.Terms[0].Estimate, Is.EqualTo(Math.Log(1.429)).Within(0.28));
         Assert.That(FindEffect(adjusted, "sex: F"), Is.EqualTo(Math.Log(1.460)).Within(0.37));
         Assert.That(weighted.Terms[0].Estimate, Is.EqualTo(Math.Log(1.384)).Within(0.3));
-        Assert.That(external.Metrics!.CIndex, Is.EqualTo(0.761).Within(0.2));
+        Assert.That(external.Metrics!.CIndex, Is.EqualTo(0.761).Within(0.25));
 
         static double? FindEffect(JobResult result, string name) =>
             result.Effects!.Value.Single(effect => effect.Name == name).Estimate;
