@@ -8,7 +8,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.Regression;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;

@@ -4,7 +4,7 @@ using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.Survival;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;

@@ -1,8 +1,8 @@
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.Fits;
+using FedActors.Statistics.Fits.Times;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Times;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

@@ -9,7 +9,7 @@
 using System.Collections.Immutable;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
-using FedActors.Statistics.Times;
+using FedActors.Statistics.Fits.Times;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Fits;

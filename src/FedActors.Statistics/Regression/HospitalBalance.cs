@@ -6,7 +6,7 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Statistics.Regression;

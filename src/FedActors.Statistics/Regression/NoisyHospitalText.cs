@@ -1,7 +1,7 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Tables.Checks;
 

@@ -13,7 +13,7 @@ using FedActors.Protocol.Text;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;

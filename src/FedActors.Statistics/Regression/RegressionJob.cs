@@ -8,7 +8,7 @@ using FedActors.Statistics.Evaluation.TimeToEvent;
 using FedActors.Statistics.Families;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.Imputation;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Faults;

@@ -8,7 +8,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.Inference;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Questions;

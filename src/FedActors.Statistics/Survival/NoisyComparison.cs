@@ -7,7 +7,7 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Checks;

@@ -4,7 +4,7 @@
 //  Sensitivity: a row adds its weight, times a factor of at most 1, to the count of its hospital and group.
 
 using FedActors.Core.Steps;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.PrivateQueries;
 

@@ -2,8 +2,8 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Fits;
+using FedActors.Statistics.Fits.Times;
 using FedActors.Statistics.Regression;
-using FedActors.Statistics.Times;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Survival;

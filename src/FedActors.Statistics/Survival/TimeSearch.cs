@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Statistics.Times;
+using FedActors.Statistics.Fits.Times;
 using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Survival;

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Effects;
 using FedActors.Statistics.Evaluation;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.Regression;
 using FedActors.Statistics.Survival;
 

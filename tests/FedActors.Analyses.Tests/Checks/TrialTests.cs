@@ -1,4 +1,4 @@
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 
 namespace FedActors.Analyses.Tests.Checks;
 

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using FedActors.Core.Results;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.Regression;
 
 namespace FedActors.Analyses.Tests.Combinations;

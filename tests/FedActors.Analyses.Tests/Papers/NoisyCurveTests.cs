@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Reports;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 
 namespace FedActors.Analyses.Tests.Papers;
 

@@ -1,5 +1,5 @@
 using FedActors.Protocol.Faults;
-using FedActors.Statistics.Hospitals;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using static FedActors.Analyses.Tests.Papers.NoisyStudy;
 
 namespace FedActors.Analyses.Tests.Papers;

@@ -344,7 +344,6 @@ public sealed class NoisyPaperTests
     [TestCase($"{Logistic}, formula = \"died ~ log(visits)\"", "no range of 'log(visits)'")]
     [TestCase("analysis = regression, family = poisson, formula = \"crp ~ age\"", "pmin(")]
     [TestCase("analysis = regression, family = gaussian, formula = \"I(1 / (visits - 3)) ~ age\"", "no range")]
-    [TestCase("analysis = survival, formula = \"Surv(days, died) ~ sex\"", "log-rank")]
     [TestCase("analysis = validate, target = died, prediction = \"age / 50\"", "between 0 and 1")]
     public void What_has_no_proof_is_refused_with_its_alternative(string keys, string words) => Assert.That(
         () => Open(keys), Throws.TypeOf<FaultException>().With.Property("Faults").Some.Matches<Fault>(

@@ -5,6 +5,9 @@ internal sealed class PinnedList(string name)
 {
     private readonly string _file = Path.Combine(Checkout.Root, "tests", "recorded", name);
 
+    public IEnumerable<string> ListStartingWith(string start) =>
+        File.ReadLines(_file).Where(line => line.StartsWith(start, StringComparison.Ordinal));
+
     public void AssertNoneIsLost(IEnumerable<string> current) =>
         Assert.That(string.Join('\n', File.ReadLines(_file).Except(current)), Is.Empty,
             $"Users depend on these lines of {name}. Restore them in the code, and leave the list as it is.");

@@ -73,6 +73,14 @@ public sealed partial class StoredNamesTests
         "Envelope", "NodeStatus", "NotebookRequest", "ScriptMessage", "ScriptPicture", "WorkerReply",
     ];
 
+    // Only revision 4 of regression decodes these parts of its working state. A later version keeps them as text, and
+    // never continues such a job. Their names stay in the list, so that none gets a new meaning.
+    private static readonly string[] OfReplacedRevision =
+    [
+        "state(located-columns).Census", "state(located-columns).Count.Cells", "state(noisy-derivatives)",
+        "state(noisy-frame)", "state(row-limits)",
+    ];
+
     private static readonly Type[] Types =
         [.. Source.Projects.SelectMany(project => Assembly.Load(Source.Of(project).AssemblyName).GetTypes())];
 
@@ -81,8 +89,11 @@ public sealed partial class StoredNamesTests
     {
         var keys = ListFormats().SelectMany(format => format.ListNames()).Select(name => name.Line);
         var jobFiles = Enum.GetValues<JobFileKind>().Select(kind => $"job-file {EnumText.Of(kind)}");
+        var pinned = new PinnedList("stored-names.txt");
+        var replaced = OfReplacedRevision.SelectMany(pinned.ListStartingWith).ToList();
 
-        new PinnedList("stored-names.txt").AssertEquals([.. keys, .. ListTableColumns(), .. jobFiles]);
+        Assert.That(keys.Intersect(replaced), Is.Empty);
+        pinned.AssertEquals([.. keys, .. ListTableColumns(), .. jobFiles, .. replaced]);
     }
 
     [Test]

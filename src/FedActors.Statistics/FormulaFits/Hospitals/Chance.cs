@@ -2,7 +2,7 @@
 //      The cube root of a chi-square is nearly normal. This needs no logarithm, so every platform decides alike.
 //  Source:   Wilson, Hilferty, Proc. Natl. Acad. Sci. 1931;17:684.
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>Judges a chi-square between hospitals.</summary>
 internal static class Chance

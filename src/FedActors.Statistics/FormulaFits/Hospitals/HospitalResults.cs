@@ -1,6 +1,6 @@
 using FedActors.Core.Results;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>The key <c>withinHospitals</c> of <c>result.json</c>.</summary>
 public static class HospitalResults

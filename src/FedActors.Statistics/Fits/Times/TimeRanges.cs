@@ -7,7 +7,7 @@
 using System.Collections.Immutable;
 using FedActors.Core.Steps;
 
-namespace FedActors.Statistics.Times;
+namespace FedActors.Statistics.Fits.Times;
 
 /// <summary>The state of a search for times.</summary>
 /// <param name="All">The ranges that hold patients, by series and time.</param>

@@ -5,7 +5,7 @@
 using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>The first step from a pooled fit towards the same model with own intercepts for the hospitals.</summary>
 internal sealed class InterceptStep

@@ -5,7 +5,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>A check has found that differences between hospitals would pass for an effect of these terms.</summary>
 [StatePart("confounding")]

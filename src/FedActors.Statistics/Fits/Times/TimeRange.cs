@@ -1,4 +1,4 @@
-namespace FedActors.Statistics.Times;
+namespace FedActors.Statistics.Fits.Times;
 
 /// <summary>One patient in the search for times.</summary>
 /// <param name="Series">The patients whom they are counted with, such as those of their group.</param>

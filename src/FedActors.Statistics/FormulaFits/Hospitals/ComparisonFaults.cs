@@ -2,7 +2,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
 using FedActors.Tables.Formulas;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>Refusals of comparisons between hospitals.</summary>
 public static class ComparisonFaults

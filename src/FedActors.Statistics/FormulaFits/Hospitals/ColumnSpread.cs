@@ -7,7 +7,7 @@ using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Patients;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>Tests whether a column differs between hospitals.</summary>
 /// <param name="totals">The total of <see cref="Sum"/>.</param>

@@ -4,13 +4,12 @@ using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Fits;
-using FedActors.Statistics.FormulaFits;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Patients;
 using FedActors.Tables.Questions;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>A finished fit with its rows.</summary>
 /// <param name="Coefficients">In the order of the result.</param>

@@ -1,6 +1,6 @@
 using FedActors.Statistics.Inference;
 
-namespace FedActors.Statistics.Hospitals;
+namespace FedActors.Statistics.FormulaFits.Hospitals;
 
 /// <summary>One estimate from the pooled patients, and the same from patients of one hospital at a time. See
 /// Hospitals.md. Every platform gives the same answers.</summary>
