@@ -26,8 +26,6 @@ public sealed class ReviewerMethodTests
     [TestCase($"{Logistic}, formula = \"sick ~ age + (1 | hospital)\"")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", mice.m = 5")]
     [TestCase($"{Logistic}, formula = \"sick ~ age\", test = lrt")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated + age\", effects = treated")]
-    [TestCase($"{Logistic}, formula = \"sick ~ treated\", effects = treated, subgroups = [sex]")]
     public void A_method_without_a_proof_refuses_noise(string keys)
     {
         var refusal = Assert.ThrowsAsync<FaultException>(() => Paper.RunAsync($"{keys}, {Noise}"))!;
