@@ -78,9 +78,8 @@ internal sealed class NoisyRegressionReport
         result = new LongTails(Model, _job.Slopes, _fit).Warn(result);
         if (_isShown.Contains(false))
             return WarnOfHidden(result);
-        result = ScoreText.AddTo(
-            result, Model, Design, [.. shown.Values.Cast<double?>()], _job.Columns.ListLevels,
-                _job.Main.Cohort.Context);
+        result = ScoreText.AddTo(result, Model, Design, [.. shown.Values.Cast<double?>()], _job.Columns.ListLevels,
+            _job.Main.Cohort.Context);
         return _job.Main.Times.IsEmpty ? result : new NoisyBaseline(_fit, _coefficients, _state).AddTo(result);
     }
 
@@ -151,7 +150,8 @@ internal sealed class NoisyRegressionReport
         string[] names = [.. hidden.Except(ofHospitals).Select(k => Design.Columns[k].Name)];
         if (names.Length == 0)
             return result;
-        string?[] sentences = [.. ExplainHidden(names), More, NoisyHospitalText.AdviseOnNoise(_fit)];
+        var ofModel = Shown is null ? null : "Without all coefficients, the model cannot predict or be validated.";
+        string?[] sentences = [.. ExplainHidden(names), ofModel, More, NoisyHospitalText.AdviseOnNoise(_fit)];
         return result.Warn(NoiseFaults.HiddenByNoise, string.Join(' ', sentences.OfType<string>()), names);
     }
 

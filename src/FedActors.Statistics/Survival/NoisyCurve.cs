@@ -18,8 +18,12 @@ internal sealed class NoisyCurve
     // Two standard deviations put between a quarter and three quarters of an interval's events into its first half.
     private const double BendDeviation = 0.5;
 
+    // If an interval censors more of its patients, their order decides where within it the curve crosses one half.
+    private const double MaxCensoredAtMedian = 0.75;
+
     private const int PointsOfInterval = 6;
 
+    private readonly NoisyLifeTable _table;
     private readonly NoisyTimeGrid _grid;
     private readonly ErrorSources _errors;
 
@@ -32,6 +36,7 @@ internal sealed class NoisyCurve
     /// <param name="minimum">The fewest patients who must be observed.</param>
     public NoisyCurve(NoisyLifeTable table, int minimum)
     {
+        _table = table;
         _grid = table.Grid;
         _errors = table.Errors;
         _levels = [[1, .. Enumerable.Repeat<NoisyNumber>(0, table.Causes)]];
@@ -60,12 +65,16 @@ internal sealed class NoisyCurve
         return [.. all.Select((time, k) => (time, estimates[k] with { Value = sign * values[k] }))];
     }
 
-    /// <summary>The first times at which the survival and its band reach one half.</summary>
+    /// <summary>The first times at which the survival and its band reach one half. The estimate is NaN if
+    /// it falls among the last patients of a follow-up.</summary>
     public MedianRow FindMedian(string group)
     {
         var points = Trace(cause: 0, []);
         var bands = points.ConvertAll(point => point.Estimate.ClampInterval(ValueRange.YesOrNo));
-        return new MedianRow(group, Cross(k => bands[k].Value), Cross(k => bands[k].Low), Cross(k => bands[k].High));
+        var median = Cross(k => bands[k].Value);
+        if (!double.IsNaN(median) && CensorsMost(_grid.Find(median)))
+            median = double.NaN;
+        return new MedianRow(group, median, Cross(k => bands[k].Low), Cross(k => bands[k].High));
 
         double Cross(Func<int, double> read)
         {
@@ -96,6 +105,9 @@ internal sealed class NoisyCurve
         }
         return [.. lowest.Zip(highest, (low, high) => (low + high) / 2)];
     }
+
+    private bool CensorsMost(int interval) => !_grid.IsTie(interval)
+        && _table.GetLeaving(interval, cause: 0).Value > MaxCensoredAtMedian * _table.GetEntering(interval).Value;
 
     private void AddInterval(NoisyLifeTable table, int interval)
     {
