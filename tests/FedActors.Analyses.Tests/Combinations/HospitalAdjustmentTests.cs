@@ -111,12 +111,13 @@ public sealed class HospitalAdjustmentTests
     }
 
     [Test]
-    public async Task A_result_with_noise_says_which_checks_did_not_run()
+    public async Task A_result_with_noise_says_which_checks_ran()
     {
         var result = await new PlantedClinics(Planted.Confounding).RunAsync("analysis = regression, family = binomial, "
             + "formula = \"sick ~ drug\", privacy { mode = patient-distributed, epsilon = 8 }");
 
-        Assert.That(result.Methods, Has.One.Contains("the job did not check whether the hospital is a confounder"));
+        Assert.That(result.Methods, Has.One.Contains("the data checks do not run"));
+        Assert.That(result.Methods, Has.One.Contains("the hospitals differ in both the outcome and the terms"));
     }
 
     private static JobResult.Term Find(JobResult result, string name) => result.Terms.Single(term => term.Name == name);
