@@ -8,7 +8,6 @@ using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Faults;
 using FedActors.Statistics.FormulaFits.Hospitals;
-using FedActors.Statistics.NoisyFits;
 using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Groups;
