@@ -3,6 +3,7 @@ using FedActors.Protocol.Text;
 using FedActors.Reports.Papers;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Describe;
+using FedActors.Statistics.FormulaFits.Hospitals;
 using Spectre.Console;
 
 namespace FedActors.Cli.Output;
@@ -16,6 +17,8 @@ internal static class ResultTablePrinter
         console.WriteLine(CountPatients(result));
         if (result.Formula is { } formula)
             console.WriteLine(UntrustedText.Sanitize(formula));
+        if (result.IsWithinHospitals)
+            console.WriteLine(ResultText.WithinHospitals);
         foreach (var (reason, patients) in result.Patients?.LeftOut ?? [])
             console.WriteLine(UntrustedText.Sanitize($"Left out: {result.FormatCount(patients)} ({reason})"));
         PrintDropped(console, result);

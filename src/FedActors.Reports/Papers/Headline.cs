@@ -36,7 +36,7 @@ internal static class Headline
         if (summary is null)
             return null;
         var outcome = result.FindRole(ResultRoles.Outcome);
-        var scope = result.IsWithinHospitals ? " Patients were compared within hospitals, which differ." : "";
+        var scope = result.IsWithinHospitals ? $" {ResultText.WithinHospitals}" : "";
         return $"{ResultText.Capitalize(outcome)}. {summary}.{scope}".TrimStart('.', ' ');
     }
 

@@ -11,6 +11,9 @@ namespace FedActors.Reports.Wording;
 /// dash.</summary>
 public static class ResultText
 {
+    /// <summary>For a result that has chosen this itself.</summary>
+    public const string WithinHospitals = "Patients were compared within hospitals, which differ.";
+
     /// <summary>Opens an interval in a table, whose head names it.</summary>
     public const string PlainInterval = " (";
 
