@@ -70,9 +70,11 @@ public sealed class FinishedModelOnNodesTests : StudyFixture
         Research($"job run {In("fit.conf")} --study trial --out {In("fit")}");
 
         var job = WriteTest("test", "compare-with.from = fit");
-        var output = Research($"job run {job} --study trial --out {In("test")}");
+        var (exit, output, error) = Fedactors.RunHere(
+            "job", "run", job, "--study", "trial", "--out", In("test"), "--identity", Office.Researcher);
 
-        Assert.That($"{output}", Does.Contain("which the hub can read"));
+        Assert.That(exit, Is.Zero, error);
+        Assert.That(output + error, Does.Contain("which the hub can read"));
         Assert.That(ComparisonRow.Table.Read(ReadResult("test")).Single().Difference, Is.Zero.Within(1e-6));
     }
 

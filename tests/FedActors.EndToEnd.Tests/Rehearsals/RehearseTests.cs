@@ -32,7 +32,7 @@ public sealed class RehearseTests
         Assert.That(exitCode, Is.Zero, progress);
         AssertSignedAndRecorded(job, progress);
         Assert.That(ListSpentEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0, 2.0, 2.0]).Within(1e-3));
-        Assert.That(TrainedModel.Read(job.Out).Parameters, Has.Length.EqualTo(31).And.Some.Not.Zero);
+        Assert.That(TrainedModel.Read(job.Out).Parameters, Has.Length.EqualTo(61).And.Some.Not.Zero);
         Assert.That(Directory.GetDirectories(job.PathOf("out", "nodes")).Select(Path.GetFileName),
             Is.EquivalentTo(["hub", "amsterdam", "berlin", "madrid", "milan", "paris"]));
     }
