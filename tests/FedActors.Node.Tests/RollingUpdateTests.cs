@@ -38,7 +38,7 @@ public sealed class RollingUpdateTests : IAsyncDisposable
         ["table"] = $"analysis = describe, {Private}",
         ["odds"] = $"""analysis = regression, family = binomial, formula = "y ~ x", {Private}""",
         ["exact"] = """analysis = regression, family = binomial, formula = "y ~ x" """,
-        ["model"] = $"target = y, inputs = [x], training.rounds = 12, {Private}",
+        ["model"] = $"target = y, inputs = [x], training.rounds = 30, {Private}",
     };
 
     private readonly SmallFederation _federation = new();
@@ -123,7 +123,8 @@ public sealed class RollingUpdateTests : IAsyncDisposable
     public async Task An_interrupted_private_training_ends_with_its_last_model(int updated, int signersRevision)
     {
         await BeginStudyAsync();
-        await HoldAsync("model", round: 9);
+        // The noise decides how many sums prepare the inputs, but they are fewer than this.
+        await HoldAsync("model", round: 25);
         await Hub.Scheduler.Ask<SchedulerProtocol.CommandAccepted>(
             new SchedulerProtocol.Pause("trial.model", "An update."), Timeout);
         var warnings = await ListInterruptedJobsAsync();
@@ -137,7 +138,7 @@ public sealed class RollingUpdateTests : IAsyncDisposable
         Assert.That(job.Fault?.Number, Is.EqualTo(StudyFaults.JobInterrupted));
         Assert.That(result.Revision, Is.EqualTo(GetRevision("train") + signersRevision));
         Assert.That(result.Warnings.Select(warning => $"{warning}"),
-            Has.One.Contain($"from round {job.Progress!.Committed} of 12"));
+            Has.One.Contain($"from round {job.Progress!.Committed} of 30"));
         Assert.That(Path.Combine(In("model"), "model.json"), Does.Exist);
         Assert.That(CountGrants(), Is.All.EqualTo(1));
     }
