@@ -92,7 +92,12 @@ public sealed class ReviewedFitsTests
                 continue;
             }
             Assert.That(term.Estimate, Is.EqualTo((double)figures["estimate"]!).Within(1e-6 * error), nameInR);
-            Assert.That(term.StandardError, Is.EqualTo(error).Within(1e-6 * error), nameInR);
+
+            // Too few patients took steroids for a robust error (FA-4065).
+            if (nameInR == "steroids")
+                Assert.That(term.StandardError, Is.Null);
+            else
+                Assert.That(term.StandardError, Is.EqualTo(error).Within(1e-6 * error), nameInR);
         }
     }
 
