@@ -217,7 +217,11 @@ public sealed class StudyTests
         var rows = Enumerable.Range(0, All).ToList();
         var mean = rows.Average(X);
         var slope = rows.Sum(row => (X(row) - mean) * Y(row)) / rows.Sum(row => (X(row) - mean) * (X(row) - mean));
-        Assert.That((double)ReadLastTerm()["estimate"]!, Is.EqualTo(slope).Within(1e-4).Percent);
+        // The hospital confounds x, so only the predictions show its slope.
+        var line = MadeUpClinic.Run(
+            "predict", Path.Combine(_folder, "out"), "--query", "FROM (VALUES (0), (100)) t(x)")["predictions"]!;
+        Assert.That(((double)line[1]! - (double)line[0]!) / 100, Is.EqualTo(slope).Within(1e-4).Percent);
+        Assert.That(ReadLastTerm()["estimate"], Is.Null);
     }
 
     [Test]
