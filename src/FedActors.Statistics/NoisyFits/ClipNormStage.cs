@@ -67,11 +67,14 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
         var needed = Math.Max(Math.Max(MinTailFactor * outer, 2 * outer - inner), fit.MinScoreLimit);
         if (!HasLightTail(fit, outer / deviation, sum.Noise))
             needed = Math.Max(needed, Math.Min(CoverOutcome(fit), Math.Sqrt(ScoreNoiseForLongTail) * even));
+        var widened = RowLimits.Widen(needed, Math.Sqrt(ScoreNoise) * even);
+        var limit = Math.Max(needed, Math.Min(widened, FindAmpleLimit(fit)));
         return model.Write(state, fit.Progress with
         {
             Deviation = deviation,
             FinalParts = parts,
-            ScoreLimit = RowLimits.Widen(needed, Math.Sqrt(ScoreNoise) * even),
+            ScoreLimit = limit,
+            Stretches = UnlikelySurvivors.ListStretches(fit, limit),
         });
     }
 
@@ -133,6 +136,15 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
             return 0;
         var reach = Math.Max(outcome.Standardise(range.High), -outcome.Standardise(range.Low));
         return CurrentFit.UsualReach * fit.TypicalScore * CurrentFit.ComputeStretch(reach);
+    }
+
+    // A logistic residual is at most 1, so the ranges bound the score. Half of the length stays free for the cells.
+    private static double FindAmpleLimit(CurrentFit fit)
+    {
+        if (fit.Family.IsLinear || fit.Family.IsLogLinear || fit.Model.Propensity is not null)
+            return double.PositiveInfinity;
+        double[] corner = [.. fit.Weights.Select((weight, k) => k == 0 ? weight : weight * fit.MeasureReach(k))];
+        return 2 * Math.Sqrt(corner.SquaredLength / fit.Variance);
     }
 
     // The mean squared length of a score is proportional to the dispersion.

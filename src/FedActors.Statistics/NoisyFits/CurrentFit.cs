@@ -121,7 +121,8 @@ internal sealed class CurrentFit(NoisyModel model, AnalysisState state, FitProgr
     private double Weigh(int parameter)
     {
         var isOrdinary = model.Table.Ranges[model.Columns[parameter - 1]] is not null && !HasLongTail(parameter);
-        return isOrdinary ? 1 : 1 / ComputeStretch(Math.Min(MaxReach, MeasureReach(parameter)));
+        var ofColumn = isOrdinary ? 1 : ComputeStretch(Math.Min(MaxReach, MeasureReach(parameter)));
+        return 1 / (progress.Stretches is [] ? ofColumn : ofColumn * progress.Stretches[parameter]);
     }
 
     private double[] LimitChange(double[] change)

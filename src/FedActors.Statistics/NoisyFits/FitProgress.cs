@@ -55,6 +55,9 @@ internal sealed record FitProgress(double[] Point, SymmetricMatrix Shape)
     /// <summary>The clipping norm of the scores in the final sums.</summary>
     public double ScoreLimit { get; init; }
 
+    /// <inheritdoc cref="UnlikelySurvivors.ListStretches"/>
+    public double[] Stretches { get; init; } = [];
+
     /// <summary>Null before the first final sum.</summary>
     public AveragedSums? Mean { get; init; }
 }

@@ -79,8 +79,11 @@ internal sealed class NoisyCoefficients
 
     public bool HasEstimates => Refusal is null && UnresolvedNumbers.Length == 0;
 
-    /// <summary>The mean variance that the noise gives a parameter, in whitened coordinates.</summary>
-    public double PointNoise => _inverse.Sandwich(_covariance.Noise).Trace / _point.Length;
+    /// <summary>The mean variance that the noise gives a parameter in whitened coordinates, or a hospital's level if
+    /// that is larger.</summary>
+    public double PointNoise =>
+        Math.Max(_inverse.Sandwich(_covariance.Noise).Trace / _point.Length, MeasureLevelNoise());
+
 
     /// <summary>Whether a warm-up sum shows that a wider model is too far away to share this fit's sums.</summary>
     public static bool IsClearlyFar(CurrentFit fit, NewtonSystem system, IEnumerable<int> wider)
@@ -142,6 +145,14 @@ internal sealed class NoisyCoefficients
     {
         var drift = Vectors.Combine(_point.Length, _times.Drifts, DivideByWeights(estimate.Levels));
         return _inverse.Multiply(_fit.Coordinates.Whiten(estimate.Parameters).Plus(drift, -1));
+    }
+
+    private double MeasureLevelNoise()
+    {
+        var (weights, _, _, noise) = _found.Hospitals.Centre();
+        if (!_fit.Progress.IsWithinHospitals || weights.Length == 0)
+            return 0;
+        return weights.Average(weight => noise.Residual * noise.Residual / weight) / _fit.Patients;
     }
 
     private double[] DivideByWeights(double[] levels) => [.. levels.Zip(_times.Weights, (own, weight) => own / weight)];

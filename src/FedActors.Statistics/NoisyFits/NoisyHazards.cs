@@ -2,6 +2,7 @@
 //      Each interval has its own rate. A row's part in an interval is a Poisson count of 0 or 1, with the time that
 //      they spent there as its exposure. A Cox model uses only the interval of an event and not its time, so the shape
 //      of the hazard within an interval does not matter. As the intervals shrink, this is the partial likelihood.
+//      The last interval is long, and a recent patient's follow-up ends early in it. So there, the time does count.
 //  Source:   Holford, Biometrics 1980;36:299. Prentice, Gloeckler, Biometrics 1978;34:57.
 
 using System.Collections.Immutable;
@@ -48,7 +49,7 @@ internal sealed record NoisyHazards(ImmutableArray<double> Ends, bool EndsFollow
             residuals[k] = -variances[k];
         }
         var last = Math.Min(TimeGrid.Find(Ends, row.Time), rates.Length - 1);
-        var ofEvent = EndsFollowUp
+        var ofEvent = EndsFollowUp || last == rates.Length - 1
             ? (Residual: 1 - variances[last], Variance: variances[last])
             : EvaluateGroupedEvent(relativeHazard * rates[last]);
         if (HasEvent(row))

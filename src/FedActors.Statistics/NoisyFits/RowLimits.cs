@@ -56,9 +56,14 @@ internal sealed record RowLimits(
         {
             var affordable = phase.CellNoise * fit.Patients * fit.Variance / Math.Max(1, cells) / noise;
             var root = Math.Sqrt(fit.Variance);
+
+            // The levels of a propensity model decide weights, so they must be as precise as its slopes.
+            var ofResidual = fit.Model.PredictsTreatment
+                ? score * root / Math.Sqrt(Math.Max(1, cells))
+                : fit.Progress.Deviation * affordable / levelPrecision;
             return new CellScales(
                 Widen(WeightRoom * heavy * fit.Variance, 2 * affordable),
-                Widen(ResidualRoom * residual * root, fit.Progress.Deviation * affordable / levelPrecision),
+                Widen(ResidualRoom * residual * root, ofResidual),
                 Widen(DriftRoom * heavy * root * Math.Sqrt(size), affordable / root));
         }
     }

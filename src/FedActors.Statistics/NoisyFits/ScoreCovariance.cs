@@ -12,7 +12,10 @@ internal sealed class ScoreCovariance
     private const double ExcessByChance = 0.6, ShortfallByChance = 1.2;
 
     // The bias from clipping the hidden end of a long tail is of the size of the noise, and more for a rate.
-    private const double MaxTailAllowance = 1, MaxTailAllowanceOfRate = 4;
+    private const double MaxTailAllowance = 1, MaxTailAllowanceOfRate = 6, FactorOfRate = 1.5;
+
+    // The same for each limit that a coordinate has gained for its unlikely survivors.
+    private const double AllowancePerStretch = 2, MaxSurvivorAllowance = 4;
 
     /// <param name="step">From the point of the sums to the estimate.</param>
     /// <param name="hasLostTerms">Whether that step removes terms, which then add to the residuals.</param>
@@ -32,7 +35,8 @@ internal sealed class ScoreCovariance
             .Apply(value => Math.Max(value, 0.01 * Dispersion * system.Edge));
 
         var ofStep = found.Information.Noise * found.Information.Noise * step.SquaredLength / 2;
-        Noise = AddPropensityNoise(fit, found, AllowForTails(fit, found, system.Noise.AddToDiagonal(ofStep)));
+        var noise = AllowForTails(fit, found, system.Noise.AddToDiagonal(ofStep));
+        Noise = AddPropensityNoise(fit, found, AllowForSurvivors(fit, found, noise));
     }
 
     /// <summary>The usual ratio of the meat to the information.</summary>
@@ -51,17 +55,29 @@ internal sealed class ScoreCovariance
         return expected + (measured - expected) / (1 + noise * noise);
     }
 
+    // The same patients are often extreme in several columns, and their biases then add up in the other slopes.
     private static SymmetricMatrix AllowForTails(CurrentFit fit, NoisyDerivatives found, SymmetricMatrix noise)
     {
-        var most = fit.Family.IsLogLinear ? MaxTailAllowanceOfRate : MaxTailAllowance;
-        foreach (var parameter in fit.LongTails)
+        if (fit.LongTails.Length == 0)
+            return noise;
+        var (most, factor) = fit.Family.IsLogLinear ? (MaxTailAllowanceOfRate, FactorOfRate) : (MaxTailAllowance, 1);
+        var biases = Array.ConvertAll(fit.LongTails, parameter =>
         {
-            var allowance = Math.Min(most, fit.MeasureReach(parameter) / CurrentFit.MaxReach);
+            var allowance = Math.Min(most, factor * fit.MeasureReach(parameter) / CurrentFit.MaxReach);
             var axis = fit.Coordinates.Axes[parameter];
-            var variance = found.ScoreNoise[parameter] * found.ScoreNoise[parameter];
-            noise = noise.AddOuter(axis, allowance * variance / axis.SquaredLength);
-        }
-        return noise;
+            return axis.Times(found.ScoreNoise[parameter] * Math.Sqrt(allowance / axis.SquaredLength));
+        });
+        noise = noise.AddOuter(biases.Aggregate((sum, next) => sum.Plus(next)), 1);
+        return biases.Aggregate(noise, (sum, bias) => sum.AddOuter(bias, 1 - 1.0 / biases.Length));
+    }
+
+    private static SymmetricMatrix AllowForSurvivors(CurrentFit fit, NoisyDerivatives found, SymmetricMatrix noise)
+    {
+        if (fit.Progress.Stretches is [])
+            return noise;
+        var variances = fit.Progress.Stretches.Zip(found.ScoreNoise, (stretch, deviation) =>
+            Math.Min(MaxSurvivorAllowance, AllowancePerStretch * (stretch - 1)) * deviation * deviation);
+        return noise.Add(SymmetricMatrix.FromDiagonal([.. variances]));
     }
 
     // What the correction has left of the score's derivative still passes on the propensity model's noise.

@@ -1,5 +1,6 @@
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
+using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
 using FedActors.Statistics.FormulaFits.Hospitals;
 using FedActors.Statistics.NoisyFits;
@@ -24,9 +25,13 @@ internal static class NoisyHospitalText
             return result.Explain(DescribePooled(fit));
         if (fit.Model.Hospitals == HospitalRule.Within)
             return result.Explain(DescribeStrata(fit));
-        return result.MarkWithinHospitals().Explain("Noisy sums showed that the hospitals differ in both the outcome "
-            + "and the terms, so that pooling their patients would mislead. Each hospital therefore has its own "
-            + "intercept, and the result gives their mean.");
+        return result.MarkWithinHospitals()
+            .Explain("Noisy sums showed that the hospitals differ in both the outcome and the terms, so that pooling "
+                + "their patients would mislead. Each hospital therefore has its own intercept, and the result gives "
+                + "their mean.")
+            .Warn(RegressionFaults.HospitalConfounds, "The hospitals differ in both the outcome and the terms, and "
+                + "pooling them would distort the estimates. This result therefore compares patients only within "
+                + $"their hospital. {Alike}.");
     }
 
     /// <summary>The result with a warning that these coefficients compare whole hospitals, if there are any.</summary>

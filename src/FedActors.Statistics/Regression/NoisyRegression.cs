@@ -108,7 +108,7 @@ internal sealed class NoisyRegression
         var names = Model.ListCoefficients(Design).ConvertAll(coefficient => coefficient.Name);
         var contrasts = new Contrasts(_settings.Contrasts, names);
         var cells = names.Count * (names.Count + WithoutTermRow.Cells) + contrasts.Limits.MaxCells
-            + (_effects?.MaxCells ?? 0) + (_subgroups?.MaxCells ?? 0);
+            + (_effects?.MaxCells ?? 0) + (_subgroups?.MaxCells ?? 0) + (IsCox ? 1 : 0);
         var limits = _plan.DescribeLimits(cells);
         var publication = new PublicationStage(limits, (state, result) =>
         {

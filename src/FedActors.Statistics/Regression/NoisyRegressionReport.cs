@@ -75,6 +75,8 @@ internal sealed class NoisyRegressionReport
             result = TestTerm(term, shown) is { } test ? result.Add(test) : result;
         result = contrasts.AddTo(result with { Covariance = shown.ListCovariances() }, shown);
         result = NoisyHospitalText.AddTo(AddWithoutTerms(result), Model, _fit);
+        if (_job.IsCox && result.Patients?.Events is { } events)
+            result = result.Add(StatisticRow.Fit.Write([new StatisticRow("events", events)]));
         result = new LongTails(Model, _job.Slopes, _fit).Warn(result);
         if (_isShown.Contains(false))
             return WarnOfHidden(result);

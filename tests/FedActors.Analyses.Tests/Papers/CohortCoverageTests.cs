@@ -18,6 +18,9 @@ public sealed class CohortCoverageTests
     // Of a share, if there are only a few data sets.
     private static double Slack => Resampling.IsFull ? 0 : 0.05;
 
+    // Of a single coefficient, about which a few data sets say nothing.
+    private static double LeastCoverage => Resampling.IsFull ? 0.88 : 0;
+
     // The file of the group "registry", which is in no package that CI installs.
     private static string Colon => Environment.GetEnvironmentVariable("FEDACTORS_COLON") ?? "";
 
@@ -38,6 +41,7 @@ public sealed class CohortCoverageTests
         var coverage = await MeasureAsync(Models[group], epsilon);
 
         Assert.That(coverage.Covered, Is.AtLeast(0.92 - Slack));
+        Assert.That(coverage.WorstCovered, Is.AtLeast(LeastCoverage));
         Assert.That(coverage.Shown, Is.AtLeast(shown - Slack));
         Assert.That(coverage.Width, Is.AtMost(width));
         Assert.That(coverage.ShownIfPromised, Is.AtLeast(0.9 - Slack));
@@ -53,8 +57,33 @@ public sealed class CohortCoverageTests
             TestContext.Out.WriteLine($"{model.Formula}: {new Coverage(drawn)}. Right side: {ofSide}");
 
             Assert.That(new Coverage(drawn).Covered, Is.AtLeast(0.92 - Slack));
+            Assert.That(new Coverage(drawn).WorstCovered, Is.AtLeast(LeastCoverage));
             Assert.That(ofSide.Width, Is.AtMost(width));
         }
+    }
+
+    // A few patients of the first years waited far longer than the model allows, and the noise hides them.
+    [Test]
+    public async Task Unlikely_survivors_widen_the_interval_of_the_slope_that_they_decide()
+    {
+        var model = Models["tuned"].Single(one => one.Formula.Contains("strata(abo)"));
+
+        var drawn = await model.FitAsync(_folder, epsilon: 3, model.Rows, dataSets: 20);
+
+        Assert.That(new Coverage(drawn.FindAll(one => one.Truth.Name == "year")).Covered, Is.AtLeast(0.85));
+        Assert.That(new Coverage(drawn.FindAll(one => one.Truth.Name == "age")).Width, Is.AtMost(2.5));
+    }
+
+    // Patients of recent years are censored early within the last interval.
+    [Test]
+    public async Task Shorter_follow_up_does_not_pass_for_a_lower_hazard()
+    {
+        var model = Models["tuned"].Single(one => one.Formula.Contains("year + referred"));
+        var run = NoisyRun.Open($"job {{ {model.Keys}\nprivacy.epsilon = 30 }}", _folder);
+
+        var found = (await run.RunAsync(seed: 1)).Result.Terms[0];
+
+        Assert.That(found.Estimate, Is.EqualTo(model.Truths[0].Estimate).Within(0.35 * model.Truths[0].Error));
     }
 
     // R finds a hazard ratio of 0.99. The weighted fit of version 2.0 found 0.73.

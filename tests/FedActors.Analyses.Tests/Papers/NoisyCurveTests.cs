@@ -14,6 +14,7 @@ public sealed class NoisyCurveTests
     // Each is the chance of the drug, and then the hazard.
     private const string Trial = "0.5 AS chance, if(u < 0.5, 0.7, 1) * (1 + site) / 250 AS hazard";
     private const string SickGetDrug = "0.1 + 0.4 * site AS chance, if(u < chance, 0.7, 1) * 3 ** site / 600 AS hazard";
+    private const string SickGetPlacebo = "0.1 + 0.4 * site AS chance, 3 ** site / 600 AS hazard";
     private const string OldGetDrug = "if(old, 0.7, 0.2) AS chance, if(old, 3, 1) / 300 AS hazard";
     private const string DrugAtOneHospital = "if(site = 0, 1, 0) AS chance, if(old, 3, 1) / 300 AS hazard";
 
@@ -40,6 +41,7 @@ public sealed class NoisyCurveTests
     [TestCase("formula = \"Surv(days, fate) ~ drug\", times = [90]", Trial)]
     [TestCase("formula = \"Surv(months, died) ~ drug\", times = [1, 4]", Trial)]
     [TestCase($"{Curves}, times = [90], {Weights}", OldGetDrug)]
+    [TestCase($"{Curves}, times = [90], {Weights}", SickGetDrug)]
     [TestCase($"{Curves}, times = [90], {Weights}, hospitals-alike = true", DrugAtOneHospital)]
     public async Task With_little_noise_curves_and_tests_are_the_exact_ones(string keys, string world)
     {
@@ -98,7 +100,8 @@ public sealed class NoisyCurveTests
     }
 
     [TestCase("", OldGetDrug, " + strata(old)")]
-    [TestCase("", "0.1 + 0.4 * site AS chance, 3 ** site / 600 AS hazard", "")]
+    [TestCase("", SickGetPlacebo, "")]
+    [TestCase(Weights, SickGetPlacebo, "")]
     [TestCase(Weights, OldGetDrug, "")]
     [Category("Slow")]
     public async Task The_noise_gives_a_drug_without_effect_no_small_p_value(string keys, string world, string strata)

@@ -32,6 +32,7 @@ public sealed class NoisyHospitalTests
         AssertAgree(noisy, within, "arm", maxWidth: 1.8);
         Assert.That(Find(noisy, "arm").High, Is.Negative);
         Assert.That(noisy.IsWithinHospitals, Is.True);
+        Assert.That(noisy.Warnings.Select(warning => warning.Text), Has.Some.Contain("only within their hospital"));
     }
 
     [Test]

@@ -86,6 +86,9 @@ internal sealed class Coverage(List<DrawnCoefficient> all)
     public double Width => _shown.Select(one => one.Term.StandardError!.Value / one.Truth.Error)
         .Order().ElementAtOrDefault(_shown.Count / 2);
 
+    /// <summary>That of the coefficient whose intervals miss most often.</summary>
+    public double WorstCovered => ListCoefficients().Select(own => MeasureShare(own, one => one.Covers)).Append(1).Min();
+
     /// <summary>In standard errors.</summary>
     public double WorstBias => ListCoefficients().Select(MeasureBias).DefaultIfEmpty().Max();
 
@@ -97,7 +100,7 @@ internal sealed class Coverage(List<DrawnCoefficient> all)
         if (ListCoefficients() is not [_, ..] coefficients)
             return text;
         var least = coefficients.MinBy(own => MeasureShare(own, one => one.Covers))!;
-        return $"{text}, worst coverage {MeasureShare(least, one => one.Covers):0.00} ({least[0].Truth.Name}), "
+        return $"{text}, worst coverage {WorstCovered:0.00} ({least[0].Truth.Name}), "
             + $"worst bias {WorstBias:0.00} ({coefficients.MaxBy(MeasureBias)![0].Truth.Name})";
     }
 

@@ -26,7 +26,13 @@ tables <- list(
     dead5 = dead_by(time, status == 2, 1825))),
   myeloid = with(myeloid, data.frame(second = as.integer(trt == "B"), sex, days = futime, died = death)),
   retinopathy = with(retinopathy, data.frame(trt, age, risk, months = futime, died = status)),
-  transplant = with(transplant, data.frame(age, sex, abo, year, days = futime, died = as.integer(event == "ltx"))))
+  transplant = with(transplant, data.frame(age, sex, abo, year, days = futime, died = as.integer(event == "ltx"))),
+  myeloma = with(myeloma, data.frame(year, referred = as.integer(entry > 0), days = futime, died = death)),
+  solder = with(solder, data.frame(opening = Opening, thickness = Solder, skips)),
+  logan = with(logan, data.frame(education, black = as.integer(race == "black"), father = focc,
+    professional = as.integer(occupation == "professional"))),
+  relapse = with(rotterdam, data.frame(year, meno, er, nodes, chemo, days = rtime, died = recur)),
+  progression = with(mgus2, data.frame(age, sex, mspike, months = ptime, died = pstat)))
 
 # Each other column is a category, or yes and no. A third number is the step.
 ranges <- list(
@@ -40,7 +46,12 @@ ranges <- list(
   pbc = list(age = c(18, 110), bili = c(0, 60), albumin = c(0, 10), days = c(0, 6000, 1)),
   myeloid = list(days = c(0, 20000, 1)),
   retinopathy = list(age = c(0, 110, 1), risk = c(0, 12, 1), months = c(0, 240)),
-  transplant = list(age = c(0, 110, 1), year = c(1980, 2030, 1), days = c(0, 10000, 1)))
+  transplant = list(age = c(0, 110, 1), year = c(1980, 2030, 1), days = c(0, 10000, 1)),
+  myeloma = list(year = c(40, 110, 1), days = c(0, 20000, 1)),
+  solder = list(skips = c(0, 100, 1)),
+  logan = list(education = c(0, 30, 1)),
+  relapse = list(year = c(1970, 2000, 1), er = c(0, 5000), nodes = c(0, 50, 1), days = c(0, 8000, 1)),
+  progression = list(age = c(18, 110, 1), mspike = c(0, 10), months = c(0, 500, 1)))
 times <- list(flchain = c(365, 1825, 3650, 5000), nafld1 = c(1095, 2555, 5000), rotterdam = c(730, 1825, 3650),
   mgus2 = c(24, 60, 120, 240), nwtco = c(365, 1825), colon = c(730, 1825), gbsg = c(730, 1825), pbc = c(1095, 3650))
 
@@ -83,11 +94,17 @@ models <- list(
     c("mgus2", "cox", "Surv(months, died) ~ age + sex + hgb + creat"),
     c("nwtco", "cox", "Surv(days, died) ~ unfavourable + years"),
     c("colon", "cox", "Surv(days, died) ~ rx + age + male + obstruct"),
-    c("gbsg", "cox", "Surv(days, died) ~ hormon + age + log(nodes + 1)")),
+    c("gbsg", "cox", "Surv(days, died) ~ hormon + age + log(nodes + 1)"),
+    c("transplant", "cox", "Surv(days, died) ~ age + sex + year + strata(abo)"),
+    c("myeloma", "cox", "Surv(days, died) ~ year + referred")),
   further = list(
+    c("solder", "poisson", "skips ~ opening + thickness"),
+    c("logan", "gaussian", "education ~ black + father"),
+    c("logan", "binomial", "professional ~ education + black"),
+    c("relapse", "cox", "Surv(days, died) ~ chemo + meno + year + er + nodes"),
+    c("progression", "cox", "Surv(months, died) ~ age + sex + mspike"),
     c("myeloid", "cox", "Surv(days, died) ~ second * sex"),
     c("retinopathy", "cox", "Surv(months, died) ~ trt + age + risk"),
-    c("transplant", "cox", "Surv(days, died) ~ age + sex + year + strata(abo)"),
     c("transplant", "binomial", "died ~ age + sex + abo + year"),
     c("rotterdam", "cox", "Surv(days, died) ~ hormon + ns(age, knots = c(50, 65), Boundary.knots = c(30, 85)) + size")),
   weighted = list(
