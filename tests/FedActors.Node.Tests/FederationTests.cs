@@ -295,6 +295,40 @@ public sealed class FederationTests : IAsyncDisposable
     }
 
     [Test]
+    [Platform(Include = "Linux")]
+    [SupportedOSPlatform("linux")]
+    [Category(Needs.Programs)]
+    public async Task No_round_is_committed_while_the_synchronous_standby_is_away()
+    {
+        // This ends each wait as the driver's timeout would, only sooner.
+        const string Cancel = "SELECT count(pg_cancel_backend(pid)) FROM pg_stat_activity "
+            + "WHERE wait_event = 'SyncRep' AND now() - query_start > '1.5 s'";
+        using var server = Postgres.Start();
+        server.CreateDatabase("hub");
+        var job = _federation.WriteJob();
+        var hub = await _federation.StartHubWith("small", node: server.Section("hub"));
+        foreach (var hospital in SmallFederation.Hospitals[..2])
+            await _federation.StartHospital(hospital);
+
+        RequireStandby("spare");
+        await _federation.StartHospital(SmallFederation.Hospitals[2]);
+
+        Assert.That(() => (server.Scalar("hub", Cancel), StorageHealth.Of(hub.System).CurrentFault?.Number).Number,
+            Is.EqualTo(InfrastructureFaults.StandbyMissing).After(60_000, 100));
+        Assert.That(string.Concat(await hub.Health.CheckAsync(default)), Does.Contain("'spare'"));
+        Assert.That(server.Scalar("hub", "SELECT count(*) FROM journal WHERE manifest = 'round-committed/1'"), Is.Zero);
+        RequireStandby("");
+        Assert.That(() => _federation.ReadResult("small") is not null, Is.True.After(120_000, 100));
+        await EndsWithTheModelOf(job, hub);
+
+        void RequireStandby(string name)
+        {
+            server.Execute("postgres", $"ALTER SYSTEM SET synchronous_standby_names = '{name}'");
+            server.Execute("postgres", "SELECT pg_reload_conf()");
+        }
+    }
+
+    [Test]
     public async Task A_node_says_each_day_that_its_members_file_ends()
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddDays(100));

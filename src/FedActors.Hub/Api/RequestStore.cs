@@ -27,6 +27,7 @@ public sealed class RequestStore(StateDatabase database)
             return false;
         connection.Execute("INSERT INTO join_requests VALUES (@serial, @key, @text) ON CONFLICT DO NOTHING",
             ("serial", serial), ("key", key), ("text", text));
+        database.ConfirmCommits();
         return true;
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Data.Common;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
@@ -17,7 +18,11 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
     /// <summary>A recovery reads about this many events at most, if the actor takes snapshots.</summary>
     public const int EventsPerSnapshot = 256;
 
+    // A write that took longer may have given up waiting for a standby.
+    private static readonly TimeSpan MaxPromptWrite = TimeSpan.FromSeconds(1);
+
     private readonly StorageHealth _storage = StorageHealth.Of(Context.System);
+    private readonly PostgresDatabase? _server = StateDatabase.FindServer(Context.System);
     private readonly StateMachine _machine;
     private readonly TimeProvider _clock;
     private long _snapshotSequenceNr;
@@ -49,8 +54,7 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
                 _snapshotSequenceNr = offer.Metadata.SequenceNr;
                 break;
             case RecoveryCompleted:
-                _storage.RecordSuccessfulRead();
-                OnCommand(new Signal.Recovered());
+                OnRecovered();
                 break;
             default:
                 _machine.Apply(message);
@@ -73,10 +77,11 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
         }
         // Akka holds back all other messages until the last event is written.
         var unwrittenEvents = events.Length;
+        var began = _clock.GetTimestamp();
         PersistAll(events, _ =>
         {
             if (--unwrittenEvents == 0)
-                OnWritten(effects);
+                OnWritten(effects, _clock.GetElapsedTime(began));
         });
     }
 
@@ -138,8 +143,44 @@ public abstract class JournalingActor : UntypedPersistentActor, IWithTimers
             CarryOut(effect);
     }
 
-    private void OnWritten(ImmutableArray<Effect> effects)
+    // The last events may be those of a write that was never confirmed.
+    private void OnRecovered()
     {
+        if (LastSequenceNr > 0 && StopIfUnconfirmed() is { } failure)
+        {
+            _hasWriteFailed = true;
+            _storage.RecordFailure(failure);
+            return;
+        }
+        _storage.RecordSuccessfulRead();
+        OnCommand(new Signal.Recovered());
+    }
+
+    // Returns the reason if it stops the actor. Waiting for a task lets the thread pool replace this thread.
+    private DbException? StopIfUnconfirmed()
+    {
+        if (_server is null)
+            return null;
+        try
+        {
+            StateDatabase.RunOnOwnThread(_server.ConfirmCommits).GetAwaiter().GetResult();
+            return null;
+        }
+        catch (DbException e)
+        {
+            Log.Warning("The journal of {Id} is not confirmed. {Fault}", PersistenceId, StorageHealth.CreateFault(e));
+            Context.Stop(Self);
+            return e;
+        }
+    }
+
+    private void OnWritten(ImmutableArray<Effect> effects, TimeSpan duration)
+    {
+        if (duration > MaxPromptWrite && StopIfUnconfirmed() is { } failure)
+        {
+            OnWriteFailed(failure);
+            return;
+        }
         _storage.RecordSuccessfulWrite();
         CarryOut(effects);
         if (string.IsNullOrEmpty(SnapshotPluginId) || LastSequenceNr - _snapshotSequenceNr < EventsPerSnapshot)

@@ -225,6 +225,17 @@ public static class InfrastructureFaults
     /// <remedy>Check the database server's log. The node needs a writable database.</remedy>
     public static readonly FaultNumber DatabaseFailed = new(7137, ExitCode.CannotConnect);
 
+    /// <summary>The database's synchronous standby does not confirm commits. A failover could lose them, so the node
+    /// waits.</summary>
+    /// <remedy>Start the standby, and the jobs continue. To go on without it, empty <c>synchronous_standby_names</c>
+    /// on the primary and reload its configuration.</remedy>
+    public static readonly FaultNumber StandbyMissing = new(7138, ExitCode.CannotConnect);
+
+    /// <summary>The database server is older than PostgreSQL 13, or a connection pooler keeps the node's settings from
+    /// it.</summary>
+    /// <remedy>Update the server. For PgBouncer, set <c>ignore_startup_parameters = options</c>.</remedy>
+    public static readonly FaultNumber DatabaseUnsupported = new(7139, ExitCode.BadInput);
+
     /// <summary>The proxy between the hospital and the hub requires a login, or rejected the user name and password it
     /// was given.</summary>
     /// <remedy>Set <c>node.hospital.proxy.user</c> and <c>node.hospital.proxy.password-file</c>, which take precedence

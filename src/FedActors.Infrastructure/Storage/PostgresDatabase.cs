@@ -1,6 +1,4 @@
 using System.Data.Common;
-using System.Net.Sockets;
-using System.Security.Authentication;
 using FedActors.Infrastructure.Faults;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
@@ -18,7 +16,10 @@ public sealed class PostgresDatabase : StateDatabase
     // locks after twice this time.
     private const int TimeoutSeconds = 5;
 
-    private const string TermSetting = "fedactors.term";
+    private const int OldestVersion = 13;
+
+    // A leader appends its term. Connection poolers pass this setting on, unlike start-up options.
+    private const string Application = "fedactors";
 
     private const string ListTablesSql = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema()";
 
@@ -32,7 +33,7 @@ public sealed class PostgresDatabase : StateDatabase
     protected override string Provider => "PostgreSQL.15";
 
     /// <param name="mayMigrate">Only a node migrates its database. A check leaves an older format as it is.</param>
-    /// <exception cref="FaultException">FA-7130 to FA-7137: the database cannot be reached or used, or is not safe for
+    /// <exception cref="FaultException">FA-7130 to FA-7139: the database cannot be reached or used, or is not safe for
     /// a journal. FA-3009: it has another format.</exception>
     public static StateDatabase Open(PostgresOptions options, bool mayMigrate = false)
     {
@@ -41,25 +42,54 @@ public sealed class PostgresDatabase : StateDatabase
         {
             var format = JournalFormat.RequireCompatible(database.ReadFormat(), $"{options.Place}.database");
             using var connection = database.Connect();
-            using var command =
-                connection.Command("SELECT current_setting('fsync') || '/' || current_setting('full_page_writes')");
-            if (command.ExecuteScalar() is not "on/on")
-                throw CreateException(options, InfrastructureFaults.DatabaseNotDurable,
-                    "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
-                        + "could lose committed data.",
-                    "host",
-                    "Turn both settings on in postgresql.conf.");
+            RequireFitServer(options, (NpgsqlConnection)connection);
             if (mayMigrate && format == JournalMigration.OldFormat)
                 Migrate(connection);
             return database;
         }
-        catch (PostgresException e)
+        catch (NpgsqlException e)
         {
-            throw TranslateServerError(options, e);
+            throw PostgresErrors.Translate(options, e);
+        }
+    }
+
+    /// <summary>Runs the statements of a <see cref="Claim"/>, and rolls them back.</summary>
+    /// <exception cref="FaultException">The server refuses them.</exception>
+    public static void TryClaim(PostgresOptions options)
+    {
+        try
+        {
+            using var connection = new PostgresDatabase(BuildConnectionString(options)).Connect();
+            using var transaction = connection.BeginTransaction();
+            connection.Execute("CREATE TABLE IF NOT EXISTS journal ()");
+            StartTerm(connection);
         }
         catch (NpgsqlException e)
         {
-            throw TranslateConnectionError(options, e);
+            throw PostgresErrors.Translate(options, e);
+        }
+    }
+
+    private static void RequireFitServer(PostgresOptions options, NpgsqlConnection connection)
+    {
+        if (connection.PostgreSqlVersion.Major < OldestVersion)
+            throw PostgresErrors.CreateException(options, InfrastructureFaults.DatabaseUnsupported,
+                $"The server has PostgreSQL {connection.PostgreSqlVersion}.", "host",
+                $"Update it to version {OldestVersion} or later.");
+        if (!IsOn("fsync") || !IsOn("full_page_writes"))
+            throw PostgresErrors.CreateException(options, InfrastructureFaults.DatabaseNotDurable,
+                "The server does not wait for its disk, because fsync or full_page_writes is off. A power failure "
+                    + "could lose committed data.", "host", "Turn both settings on in postgresql.conf.");
+        if (!IsOn("synchronous_commit"))
+            throw PostgresErrors.CreateException(options, InfrastructureFaults.DatabaseNotDurable,
+                "A connection pooler has dropped the node's setting synchronous_commit = on. A power failure or a "
+                    + "failover could lose committed data.", "host",
+                $"Run ALTER ROLE {options.User} SET synchronous_commit = on, and restart the pooler.");
+
+        bool IsOn(string setting)
+        {
+            using var command = connection.Command($"SHOW {setting}");
+            return command.ExecuteScalar() is "on" or "remote_apply";
         }
     }
 
@@ -92,64 +122,6 @@ public sealed class PostgresDatabase : StateDatabase
         command.ExecuteNonQuery();
     }
 
-    private static FaultException TranslateServerError(PostgresOptions options, PostgresException e) =>
-        e.SqlState switch
-        {
-            PostgresErrorCodes.InvalidPassword or PostgresErrorCodes.InvalidAuthorizationSpecification =>
-                CreateLoginException(options, e.MessageText),
-            PostgresErrorCodes.InvalidCatalogName => CreateException(options, InfrastructureFaults.DatabaseMissing,
-                $"The server has no database '{options.Database}'.", "database",
-                $"Create the database with 'createdb --owner={options.User} {options.Database}', or correct the name."),
-            PostgresErrorCodes.InsufficientPrivilege =>
-                CreateException(options, InfrastructureFaults.DatabaseRightsMissing,
-                $"User '{options.User}' may not create or write tables in the database: {e.MessageText}.", "user",
-                $"Make the user the owner of the database: ALTER DATABASE {options.Database} OWNER TO {options.User}."),
-            PostgresErrorCodes.ReadOnlySqlTransaction => CreateException(options, InfrastructureFaults.DatabaseFailed,
-                "The database is read-only, as on a standby server.", "host",
-                "List the primary and all its standbys, separated by commas. The node then finds the primary."),
-            PostgresErrorCodes.CannotConnectNow => CreateUnreachableException(options, e.MessageText),
-            _ => CreateException(options, InfrastructureFaults.DatabaseFailed,
-                $"The database reported an error: {e.MessageText} ({e.SqlState}).", "host",
-                "Read the server's log. The node needs a database that it can write to."),
-        };
-
-    private static FaultException TranslateConnectionError(PostgresOptions options, NpgsqlException e)
-    {
-        var cause = e.GetBaseException();
-        if (cause is SocketException or TimeoutException)
-            return CreateUnreachableException(options, cause.Message);
-        // Npgsql's words for a list of servers that all are standbys, as during a failover.
-        if (e.Message.StartsWith("No suitable host", StringComparison.Ordinal))
-            return CreateUnreachableException(options, "none of these servers is the primary");
-        if (cause is AuthenticationException || e.Message.Contains("SSL", StringComparison.Ordinal))
-            return CreateException(options, InfrastructureFaults.DatabaseTlsFailed,
-                $"The TLS connection to the server failed: {cause.Message.TrimEnd('.')}.", "tls",
-                "Set root-certificate to the root of the server's certificate. Set host to the name "
-                    + "in that certificate. For a server on this machine, you can set tls = off instead.");
-        if (e.Message.Contains("password", StringComparison.Ordinal))
-            return CreateLoginException(options, "the server needs a password, but none is set");
-        return CreateException(options, InfrastructureFaults.DatabaseFailed,
-            $"The database cannot be used: {e.Message.TrimEnd('.')}.", "host",
-            "Read the server's log. The node needs a database that it can write to.");
-    }
-
-    private static FaultException CreateUnreachableException(PostgresOptions options, string reason) =>
-        CreateException(options, PeerFaults.DatabaseUnreachable,
-            $"The database is not responding at {options.DescribeServers()}: {reason.TrimEnd('.')}.", "host",
-            "Check that the server is running and listening on this address, and that no firewall blocks the "
-                + "connection.");
-
-    private static FaultException CreateLoginException(PostgresOptions options, string reason) =>
-        CreateException(options, InfrastructureFaults.DatabaseLoginRefused,
-            $"The server refused the login of '{options.User}': {reason.TrimEnd('.')}.",
-            options.PasswordFile.Length > 0 ? "password-file" : "user",
-            "Write the user's password to the file in password-file. Check that pg_hba.conf allows this "
-                + "user from this machine.");
-
-    private static FaultException CreateException(
-        PostgresOptions options, FaultNumber number, string what, string key, string fix) =>
-        new(new Fault(number, what, $"{options.Place}.{key}", fix));
-
     /// <summary>Whether the database has no table.</summary>
     /// <exception cref="NpgsqlException">The database cannot be reached.</exception>
     public static bool IsEmpty(PostgresOptions options)
@@ -178,39 +150,16 @@ public sealed class PostgresDatabase : StateDatabase
     {
         using var connection = Connect();
         using var transaction = connection.BeginTransaction();
-        // Each write holds a shared lock on the term's row until it commits. A claim waits for this lock. A write that
-        // waited for a claim then reads the new term.
-        connection.Execute($$"""
-            SELECT pg_advisory_xact_lock(hashtext('fedactors-leader'));
-            CREATE TABLE IF NOT EXISTS leader (id int PRIMARY KEY CHECK (id = 1), term bigint NOT NULL);
-            INSERT INTO leader VALUES (1, 0) ON CONFLICT DO NOTHING;
-            CREATE OR REPLACE FUNCTION refuse_other_terms() RETURNS trigger LANGUAGE plpgsql AS $$
-            DECLARE
-              held bigint;
-              own bigint := nullif(current_setting('{{TermSetting}}', true), '')::bigint;
-            BEGIN
-              SELECT term INTO held FROM leader FOR SHARE;
-              IF own IS DISTINCT FROM held THEN
-                RAISE EXCEPTION 'Another node leads this hub: the term is %, this write is of %.', held, own;
-              END IF;
-              RETURN NULL;
-            END $$;
-            CREATE OR REPLACE TRIGGER refuse_other_terms BEFORE INSERT OR UPDATE OR DELETE ON journal
-              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_terms();
-            CREATE OR REPLACE TRIGGER refuse_other_terms BEFORE INSERT OR UPDATE OR DELETE ON blobs
-              FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_terms();
-            """);
-        // Hospitals ignore a leader whose term is lower than the last one they saw. The term also follows the clock,
-        // so it still grows after the database was restored from an old copy.
-        using var command = connection.Command("""
-            UPDATE leader SET term = greatest(term + 1, extract(epoch FROM clock_timestamp())::bigint) RETURNING term
-            """);
-        var term = (long)command.ExecuteScalar()!;
+        var term = StartTerm(connection);
         transaction.Commit();
-        var builder = new NpgsqlConnectionStringBuilder(ConnectionString);
-        builder.Options += $" -c {TermSetting}={term}";
+        ConfirmCommits();
+        var builder = new NpgsqlConnectionStringBuilder(ConnectionString) { ApplicationName = $"{Application} {term}" };
         return (new PostgresDatabase(builder.ToString()), term);
     }
+
+    public override void ConfirmCommits() => Ask(SynchronousStandby.Confirm);
+
+    public override void RequireStandby() => Ask(SynchronousStandby.RequireConnected);
 
     public override long ReadTerm()
     {
@@ -221,6 +170,51 @@ public sealed class PostgresDatabase : StateDatabase
     }
 
     internal override DbConnection CreateConnection() => new NpgsqlConnection(ConnectionString);
+
+    private void Ask(Action<NpgsqlConnection> question)
+    {
+        using var connection = new NpgsqlConnection(ConnectionString);
+        connection.Open();
+        question(connection);
+    }
+
+    // Each write holds a shared lock on the term's row until it commits. A claim waits for this lock. A write that
+    // waited for a claim then reads the new term. Both limit their idle time themselves, which a pooler cannot undo.
+    private static long StartTerm(DbConnection connection)
+    {
+        var limitIdleTime = $"set_config('idle_in_transaction_session_timeout', '{2 * TimeoutSeconds}s', true)";
+        connection.Execute($$"""
+            SELECT {{limitIdleTime}}, pg_advisory_xact_lock(hashtext('fedactors-leader'));
+            CREATE TABLE IF NOT EXISTS leader (id int PRIMARY KEY CHECK (id = 1), term bigint NOT NULL);
+            INSERT INTO leader VALUES (1, 0) ON CONFLICT DO NOTHING;
+            CREATE OR REPLACE FUNCTION refuse_other_terms() RETURNS trigger LANGUAGE plpgsql AS $$
+            DECLARE
+              held bigint;
+              own bigint := substring(current_setting('application_name') FROM '^{{Application}} ([0-9]+)')::bigint;
+            BEGIN
+              PERFORM {{limitIdleTime}};
+              SELECT term INTO held FROM leader FOR SHARE;
+              IF own IS DISTINCT FROM held THEN
+                RAISE EXCEPTION 'Another node leads this hub: the term is %, this write is of %.', held, own;
+              END IF;
+              RETURN NULL;
+            END $$;
+            DO $$ DECLARE guarded text; BEGIN
+              FOREACH guarded IN ARRAY ARRAY['journal', 'blobs'] LOOP
+                CONTINUE WHEN EXISTS (
+                  SELECT FROM pg_trigger WHERE tgrelid = guarded::regclass AND tgname = 'refuse_other_terms');
+                EXECUTE format('CREATE TRIGGER refuse_other_terms BEFORE INSERT OR UPDATE OR DELETE ON %I '
+                  'FOR EACH STATEMENT EXECUTE FUNCTION refuse_other_terms()', guarded);
+              END LOOP;
+            END $$;
+            """);
+        // Hospitals ignore a leader whose term is lower than the last one they saw. The term also follows the clock,
+        // so it still grows after the database was restored from an old copy.
+        using var command = connection.Command("""
+            UPDATE leader SET term = greatest(term + 1, extract(epoch FROM clock_timestamp())::bigint) RETURNING term
+            """);
+        return (long)command.ExecuteScalar()!;
+    }
 
     private static string BuildConnectionString(PostgresOptions options) => new NpgsqlConnectionStringBuilder
     {
@@ -233,7 +227,9 @@ public sealed class PostgresDatabase : StateDatabase
         Password = options.PasswordFile.Length > 0 ? PrivateFile.ReadPassword(options.PasswordFile) : null,
         SslMode = options.Tls ? SslMode.VerifyFull : SslMode.Disable,
         RootCertificate = options.RootCertificate.Length > 0 ? options.RootCertificate : null,
-        ApplicationName = "fedactors",
+        ApplicationName = Application,
+        // Sessions keep no state. Behind a pooler, a reset would take the term from the application's name.
+        NoResetOnClose = true,
         Timeout = TimeoutSeconds,
         CommandTimeout = 2 * TimeoutSeconds,
         // Finds idle connections that a restart of the server has ended. Otherwise the next command would fail.

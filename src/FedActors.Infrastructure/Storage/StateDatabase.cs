@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Text.Json;
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence.Sql;
 using FedActors.Infrastructure.Hocon;
@@ -96,6 +97,10 @@ public abstract class StateDatabase(string connectionString)
     public static Task<T> RunOnOwnThread<T>(Func<T> call) =>
         Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
+    /// <inheritdoc cref="RunOnOwnThread{T}"/>
+    public static Task RunOnOwnThread(Action call) =>
+        Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     /// <summary>The settings of a second journal in this database, with its own plugin id.</summary>
     public Config JournalConfig(string pluginId) =>
         PersistenceConfig().GetConfig("akka.persistence.journal.sql").Root.AtKey(pluginId);
@@ -127,6 +132,12 @@ public abstract class StateDatabase(string connectionString)
         return own.WithFallback(patient).WithFallback(SqlPersistence.DefaultConfiguration);
     }
 
+    /// <summary>The server that holds this system's journal; null if there is none.</summary>
+    internal static PostgresDatabase? FindServer(ActorSystem system) =>
+        DatabaseSnapshots.FindPlugin(system) is [_, ..] plugin
+            ? Read(system.Settings.Config.GetConfig(plugin)) as PostgresDatabase
+            : null;
+
     /// <summary>The database that a plugin's part of <see cref="PersistenceConfig"/> names.</summary>
     internal static StateDatabase Read(Config plugin)
     {
@@ -148,6 +159,17 @@ public abstract class StateDatabase(string connectionString)
     /// <summary>The term of the newest claim of any node. Call it only after a claim.</summary>
     /// <exception cref="DbException">The database cannot be reached.</exception>
     public virtual long ReadTerm() => 0;
+
+    /// <summary>Returns once no failover can lose what was committed so far.</summary>
+    /// <exception cref="DbException">A synchronous standby has not confirmed that in time.</exception>
+    public virtual void ConfirmCommits()
+    {
+    }
+
+    /// <exception cref="DbException">The database needs a standby, and none is connected.</exception>
+    public virtual void RequireStandby()
+    {
+    }
 
     /// <summary>Gives free space back to the file system, unless the database does that by itself.</summary>
     /// <exception cref="DbException">The database cannot be written.</exception>

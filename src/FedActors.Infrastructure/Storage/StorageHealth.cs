@@ -58,6 +58,9 @@ public sealed class StorageHealth : IExtension
 
     private static Fault Classify(Exception cause) => cause switch
     {
+        StandbyMissingException => new Fault(InfrastructureFaults.StandbyMissing, cause.Message, "node.storage",
+            "Start the standby. The jobs will then continue automatically. To go on without it, empty "
+                + "synchronous_standby_names on the primary."),
         SqliteException { SqliteErrorCode: SqliteFull }
             or PostgresException { SqlState: PostgresErrorCodes.DiskFull } => DiskFullFault,
         _ when cause.Message.Contains("No space left", StringComparison.OrdinalIgnoreCase)

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
@@ -13,6 +14,9 @@ internal static class DatabaseCopy
 {
     /// <summary>The name of the SQLite file in a data folder.</summary>
     public const string FileName = "state.db";
+
+    private static string UserRoots =>
+        Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".postgresql", "root.crt");
 
     /// <summary>Writes nothing if the node has no SQLite file yet.</summary>
     /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
@@ -34,6 +38,11 @@ internal static class DatabaseCopy
         // Unlike a copy of the pages, this leaves out deleted rows, such as the sums of ended jobs.
         connection.Execute("VACUUM INTO $copy", ("$copy", copy));
     }
+
+    /// <summary>Connects as a backup does, but reads only one table's definition.</summary>
+    /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
+    public static void TryDump(PostgresOptions server) =>
+        Run("pg_dump", server, "--schema-only", $"--table={JournalFormat.Table}");
 
     /// <summary>Fills an empty database on a server, in one transaction.</summary>
     /// <exception cref="IOException">PostgreSQL's program is missing, or has failed.</exception>
@@ -70,15 +79,37 @@ internal static class DatabaseCopy
             start.Environment["PGPASSWORD"] = PrivateFile.ReadPassword(server.PasswordFile);
         if (server.RootCertificate.Length > 0)
             start.Environment["PGSSLROOTCERT"] = server.RootCertificate;
-        Run(start);
+        if (!server.Tls || start.Environment.ContainsKey("PGSSLROOTCERT") || File.Exists(UserRoots))
+            Run(start);
+        else
+            RunWithSystemRoots(start);
+    }
+
+    // The node's own driver trusts the machine's roots, but PostgreSQL's programs need them in a file.
+    private static void RunWithSystemRoots(ProcessStartInfo start)
+    {
+        using var store = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, store.Certificates.ExportCertificatePems());
+            start.Environment["PGSSLROOTCERT"] = file;
+            Run(start);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
     }
 
     private static void Run(ProcessStartInfo start)
     {
+        start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
         try
         {
             using var process = Process.Start(start)!;
+            process.BeginOutputReadLine();
             // Further lines can quote a row.
             var firstLine = process.StandardError.ReadToEnd().Split('\n')[0];
             process.WaitForExit();

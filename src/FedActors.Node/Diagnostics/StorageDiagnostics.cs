@@ -5,7 +5,9 @@ using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Monitoring;
 using FedActors.Infrastructure.Storage;
 using FedActors.Infrastructure.Transport;
+using FedActors.Node.Backups;
 using FedActors.Node.Configuration;
+using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;
 using Microsoft.Data.Sqlite;
 
@@ -59,7 +61,8 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
     {
         if (nodeOptions.Storage.Postgresql is { } server)
         {
-            report.Check("journal", () => ExaminePostgres(server));
+            if (report.Check("journal", () => PostgresDatabase.Open(server), open => Examine(open, server)) is not null)
+                CheckBackup(server);
             return;
         }
         if (nodeOptions.Hub is not null)
@@ -110,22 +113,39 @@ internal sealed class StorageDiagnostics(DoctorReport report, NodeOptions nodeOp
         }
     }
 
-    // Connects as the node does at its start, and refuses a server that does not wait for its disk.
-    private string ExaminePostgres(PostgresOptions server)
+    private string Examine(StateDatabase database, PostgresOptions server)
     {
-        var database = PostgresDatabase.Open(server);
+        if (nodeOptions.Hub is not null)
+            PostgresDatabase.TryClaim(server);
         using var connection = database.Connect();
         // The connection is open by now, so only the time of the query itself counts.
         var asked = clock.GetUtcNow();
         var said = new DateTimeOffset((DateTime)Query(connection, "SELECT clock_timestamp()")!);
         new ClockDiagnostics(report, clock).Compare("the database's", asked, said);
-        if (Query(connection, "SHOW synchronous_commit") is not "on")
-            throw new FaultException(new Fault(InfrastructureFaults.DatabaseNotDurable,
-                "The server ignores this user's setting synchronous_commit = on. A power failure could lose "
-                    + "committed data.", server.Place,
-                "Connect the node directly to the server. A connection pooler may drop start-up options."));
+        try
+        {
+            database.RequireStandby();
+        }
+        catch (DbException e)
+        {
+            throw new FaultException(StorageHealth.CreateFault(e));
+        }
         return $"PostgreSQL {Query(connection, "SHOW server_version")} at {server.DescribeServers()}, database "
             + $"'{server.Database}', every commit is flushed";
+    }
+
+    private void CheckBackup(PostgresOptions server)
+    {
+        try
+        {
+            DatabaseCopy.TryDump(server);
+            report.Add("backup", "pg_dump can read the database");
+        }
+        catch (IOException e)
+        {
+            report.Add("backup", Health.Fail, $"A backup would fail: {e.Message}", NodeFaults.BackupFailed,
+                "Install PostgreSQL's client programs, in the server's version or a later one.");
+        }
     }
 
     private static object? Query(DbConnection connection, string sql)

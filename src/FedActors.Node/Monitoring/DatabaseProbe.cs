@@ -18,7 +18,10 @@ internal static class DatabaseProbe
         try
         {
             if (database is not null)
+            {
                 await database.ProbeAsync().WaitAsync(cancellationToken);
+                await StateDatabase.RunOnOwnThread(database.RequireStandby).WaitAsync(cancellationToken);
+            }
             if (storage.CurrentFault?.Number == PeerFaults.DatabaseUnreachable)
                 storage.RecordSuccessfulRead();
             return null;

@@ -203,6 +203,7 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.That(well.Health, Is.EqualTo(Health.Ok), well.What);
         Assert.That(well.What, Does.StartWith("PostgreSQL ").And.EndWith("database 'hub', every commit is flushed"));
         Assert.That(Code(await Examine(file), "clock against the database's"), Is.EqualTo("ok"));
+        Assert.That(Code(await Examine(file), "backup"), Is.EqualTo("ok"));
         Assert.That(
             Code(await new Doctor(new OffClock(TimeSpan.FromHours(2)), LoadedDatasets.Load).ExamineAsync(file),
             "clock against the database's"), Is.EqualTo("fail FA-7099"));

@@ -10,6 +10,7 @@ using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
+using FedActors.Simulation.Rehearsals;
 using Npgsql;
 
 namespace FedActors.Node.Tests.Storage;
@@ -269,6 +270,54 @@ public sealed class PostgresDatabaseTests : ActorTest
                     .And.Matches<Exception>(PostgresDatabase.IsStaleTermError));
         Assert.That(() => Execute(old, "DELETE FROM blobs"), Throws.InstanceOf<PostgresException>());
         Assert.That(_server.Scalar(_database, "SELECT count(*) FROM journal"), Is.EqualTo(2L));
+    }
+
+    [Test]
+    public async Task Behind_a_pooler_only_the_newest_leader_writes([Values("session", "transaction")] string mode)
+    {
+        const string Pooler = "/usr/sbin/pgbouncer";
+        Needs.RequireProgram(Pooler, "pgbouncer");
+        using var folder = new Folder();
+        var port = FreePorts.Reserve();
+        var settings = folder.Private($"""
+            [databases]
+            * = host=127.0.0.1 port={_server.Port} user={Postgres.User} password='{Postgres.Password}'
+            [pgbouncer]
+            listen_addr = 127.0.0.1
+            listen_port = {port}
+            unix_socket_dir =
+            auth_type = any
+            pool_mode = {mode}
+            ignore_startup_parameters = options
+            {(Environment.IsPrivilegedProcess ? "user = postgres" : "")}
+            """);
+        using var pooler = new Fedactors.RunningProcess(Pooler, [settings]);
+        await pooler.HearAsync("process up");
+        var database = PostgresDatabase.Open(Plan with { Port = port });
+        _server.Execute(_database, "CREATE TABLE journal (n int)");
+        var (old, _) = database.Claim();
+        Write(old);
+
+        var (next, _) = database.Claim();
+
+        Write(next);
+        Assert.That(() => Write(old), Throws.Exception.Matches<Exception>(PostgresDatabase.IsStaleTermError));
+        Write(next);
+        Assert.That(_server.Scalar(_database, "SELECT count(*) FROM journal"), Is.EqualTo(3L));
+    }
+
+    [Test]
+    public void A_tried_claim_leaves_the_leader_and_the_tables_as_they_were()
+    {
+        var database = PostgresDatabase.Open(Plan);
+        PostgresDatabase.TryClaim(Plan);
+        _server.Execute(_database, "CREATE TABLE journal (n int)");
+        var (leader, term) = database.Claim();
+
+        PostgresDatabase.TryClaim(Plan);
+
+        Assert.That(leader.ReadTerm(), Is.EqualTo(term));
+        Write(leader);
     }
 
     [Test]
