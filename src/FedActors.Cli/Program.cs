@@ -1,9 +1,11 @@
 using FedActors.Cli.Commands;
 using FedActors.Cli.Commands.Options;
 using System.Runtime.InteropServices;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Faults;
 using FedActors.Simulation.Runs;
 
+DatabaseDrivers.PrepareProcess();
 using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);

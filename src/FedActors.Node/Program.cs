@@ -1,4 +1,5 @@
 using System.CommandLine;
+using FedActors.Datasets.Queries;
 using FedActors.Infrastructure.Logs;
 using FedActors.Node.Configuration;
 using FedActors.Node.Hosting;
@@ -7,6 +8,7 @@ using FedActors.Protocol.Text;
 using FedActors.Runners.Patients;
 using Microsoft.Extensions.Logging;
 
+DatabaseDrivers.PrepareProcess();
 var config = new Option<string>("--config")
 {
     Description = "The node's HOCON file.",

@@ -16,7 +16,6 @@ namespace FedActors.Datasets.Queries;
 internal static partial class QueryServer
 {
     private const string PostgreSql = "postgresql";
-    private const string PostgreSqlDriver = "Npgsql.NpgsqlFactory, Npgsql";
 
     // Matches string literals, quoted names and comments, so that their semicolons are skipped. The group "end" matches
     // a semicolon that only whitespace, semicolons and comments follow, as in "SELECT 1; -- done".
@@ -49,13 +48,18 @@ internal static partial class QueryServer
         // better.
         if (source.KeepsPatientsApart && source.Database != PostgreSql)
             QueryRules.Check(source);
-        var driver = source.Database == PostgreSql ? PostgreSqlDriver : source.Database;
-        var factory = Type.GetType(driver)?.GetField("Instance")?.GetValue(null) as DbProviderFactory
-            ?? throw new FaultException(new Fault(InputFaults.UnknownName,
-                $"There is no database driver '{source.Database}'.", source.Where,
-                "Write source = duckdb for files, source = postgresql, or the type of a driver's factory: "
-                    + "\"Company.ClientFactory, Company.Client\". Put the driver's files next to the program."));
-        var connection = factory.CreateConnection()!;
+        try
+        {
+            return Connect(source, DatabaseDrivers.FindFactory(source).CreateConnection()!);
+        }
+        catch (Exception e) when (DatabaseDrivers.IsLoadFailure(e))
+        {
+            throw DatabaseDrivers.Refuse(source, e);
+        }
+    }
+
+    private static OpenQuery Connect(PatientSource source, DbConnection connection)
+    {
         try
         {
             connection.ConnectionString = source.Connection.Trim();
