@@ -29,12 +29,24 @@ Task("Clean").Does(() =>
     CleanDirectories($"tests/*/bin/{configuration}");
 });
 
-// The layout, the analyzers and the code style of C#, and the same for Python. An ordinary build runs none of them.
-Task("Lint").IsDependentOn("LintPython").Does(() =>
+// The layout, the analyzers and the code style of C#, and the same for Python and R. An ordinary build runs none of them.
+Task("Lint").IsDependentOn("LintPython").IsDependentOn("LintR").Does(() =>
 {
     if (StartProcess("dotnet", "format whitespace --folder --include src/ tests/ --verify-no-changes") != 0)
         throw new CakeException("Some files are not formatted. Run: dotnet format whitespace --folder");
     BuildProject(solution, isLint: true);
+    if (StartProcess("dotnet", $"build src/FedActors.Node -c {configuration} --no-restore --no-dependencies -p:PetabridgeCmd=stub") != 0)
+        throw new CakeException("The node does not compile with Petabridge.Cmd.");
+});
+
+// .lintr leaves out the files that are older than this check.
+Task("LintR").Does(() =>
+{
+    const string lint = "found <- lapply(system2('git', c('ls-files', shQuote('*.R')), stdout = TRUE), lintr::lint); "
+        + "for (own in found) print(own); quit(status = sum(lengths(found)) > 0)";
+    var settings = new ProcessSettings { Arguments = new ProcessArgumentBuilder().Append("-e").AppendQuoted(lint) };
+    if (StartProcess("Rscript", settings) != 0)
+        throw new CakeException("lintr has found problems in R code, or is missing. Debian has it as r-cran-lintr.");
 });
 
 Task("LintPython").Does(() =>

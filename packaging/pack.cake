@@ -70,6 +70,10 @@ Task("PackTwice").Does(() =>
     Run("rm", "-rf", clones);
 });
 
+// Installs the packages in artifacts/packages, and then the last commit from its git URL, with pip, dotnet and R. Each
+// runs the main job outside the checkout. --ways=pip-git,r-git tries only some.
+Task("Install").Does(() => Run("packaging/trial/install", [packages, .. Argument("ways", "").Split(',', StringSplitOptions.RemoveEmptyEntries)]));
+
 // Builds the Dockerfile with Buildah, on a base from debootstrap. It needs root, and no container registry.
 Task("Image").Does(() => Run("packaging/trial/build-image", packages, version));
 
@@ -97,7 +101,7 @@ void PackClone(string folder, string timeZone, string umask)
 }
 
 // Given a system and the folder of its archive, python/hatch_build.py adds the programs to the wheel.
-void BuildWheel(string system = "", string folder = "") => Run(
+void BuildWheel(string system = "none", string folder = "") => Run(
     "env", "--chdir", "python", $"FEDACTORS_WHEEL_SYSTEM={system}", $"FEDACTORS_WHEEL_FOLDER={folder}",
     FindPythonTools(), "-m", "hatchling", "build", "--target", "wheel", "--directory", packages);
 
@@ -129,15 +133,11 @@ void Run(string program, params string[] arguments)
 void PublishPackaged(string project, string system, string folder) => Compile(
     "publish", project, "--runtime", system, "--self-contained", "-p:PublishReadyToRun=true", "--output", folder);
 
-// A build for one system needs other packages than the lock files name. So it has its own folders and lock files. The
-// locked restore of the solution comes first, and checks the hash of each library.
+// The locked restore of the solution comes first, and checks the hash of each library.
 // The programs name their commit, but neither the clone's folder nor its origin.
 void Compile(string verb, string project, params string[] options) => Run("dotnet",
 [
-    verb, project, "-c", "Release", "--artifacts-path", $"{work}/build", "-p:RestoreLockedMode=false",
-    "-p:CompileAhead=false", "-p:NuGetLockFilePath=obj/pack.lock.json", "-p:RunAnalyzers=false",
-    "-p:EnforceCodeStyleInBuild=false", "-p:PublishDocumentationFile=false",
-    "-p:PublishReferencesDocumentationFiles=false", "-p:ContinuousIntegrationBuild=false",
+    verb, project, "-c", "Release", "--artifacts-path", $"{work}/build", "@packaging/build.rsp",
     $"-p:PathMap={MakeAbsolute(Directory(".")).FullPath}=/_", $"-p:SourceRevisionId={DescribeCommit("%H")}",
-    "-p:EnableSourceControlManagerQueries=false", "-p:EnableSourceLink=false", "-v", "quiet", .. options,
+    "-v", "quiet", .. options,
 ]);

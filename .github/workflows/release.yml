@@ -84,7 +84,8 @@ jobs:
   site:
     needs: build
     runs-on: ubuntu-24.04
-    environment: github-pages
+    # The environment "github-pages" would reject a tag.
+    environment: release
     permissions:
       pages: write
       id-token: write

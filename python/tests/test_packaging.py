@@ -109,13 +109,17 @@ class Wheels(unittest.TestCase):
         return wheel
 
     def test_the_pure_wheel_has_every_module_and_no_commands(self):
-        wheel = self.build()
+        wheel = self.build(FEDACTORS_WHEEL_SYSTEM="none")
         with zipfile.ZipFile(wheel) as archive:
             names = archive.namelist()
         modules = {file.relative_to(PROJECT).as_posix() for file in PROJECT.glob("fedactors/**/*.py")}
         self.assertRegex(wheel.name, r"-py3-none-any\.whl$")
         self.assertEqual({name for name in names if ".dist-info/" not in name}, {*modules, "fedactors/py.typed"})
         self.assertNotIn("entry_points.txt", [Path(name).name for name in names])
+
+    def test_without_an_sdk_the_installation_fails_and_says_what_it_needs(self):
+        with self.assertRaisesRegex(AssertionError, r"needs the \.NET 10 SDK"):
+            self.build(PATH=str(self.folder))
 
     def test_a_platform_wheel_installs_the_programs_as_commands(self):
         programs = self.folder / "archive/bin"

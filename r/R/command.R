@@ -40,8 +40,11 @@ ask_program <- function(server, command, text, folder, is_kept) {
 
 find_program <- function() {
   named <- Sys.getenv("FEDACTORS_PROGRAM")
-  program <- Sys.which(if (nzchar(named)) path.expand(named) else "fedactors")
-  if (!nzchar(program)) refuse("The program fedactors was not found. Put it on the PATH, or set FEDACTORS_PROGRAM.")
+  own <- file.path(installed_folder(), if (.Platform$OS.type == "windows") "fedactors.exe" else "fedactors")
+  program <- Sys.which(if (nzchar(named)) path.expand(named) else if (file.exists(own)) own else "fedactors")
+  if (!nzchar(program)) {
+    refuse("The program fedactors was not found. Call fa_install(), put it on the PATH, or set FEDACTORS_PROGRAM.")
+  }
   unname(program)
 }
 

@@ -4,8 +4,8 @@
 \title{Choose Where Jobs Run}
 \description{
 \code{fa_simulation} splits a data frame across simulated hospitals, which apply the same disclosure rules as real ones.
-\code{fa_study} opens a study in a federation. Both need the program \command{fedactors} on the PATH, or in the
-environment variable \env{FEDACTORS_PROGRAM}.
+\code{fa_study} opens a study in a federation. Both need the program \command{fedactors}: from
+\code{\link{fa_install}}, on the PATH, or in the environment variable \env{FEDACTORS_PROGRAM}.
 }
 \usage{
 fa_simulation(data, hospital = "hospital", patient = NULL, dictionary = NULL,

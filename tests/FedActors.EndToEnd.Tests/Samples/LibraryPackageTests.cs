@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.IO.Compression;
 using System.Text.RegularExpressions;
 
 namespace FedActors.EndToEnd.Tests.Samples;
@@ -64,6 +65,9 @@ public sealed partial class LibraryPackageTests : IDisposable
         await RunDotnetAsync(Checkout.Root, succeeds: true, "pack", "packaging/library", "--output", feed,
             "--configuration", configuration, "-p:RestoreRecursive=false", "-p:BuildProjectReferences=false",
             "--disable-build-servers");
+        using var package = await ZipFile.OpenReadAsync(Directory.GetFiles(feed).Single());
+        using var manifest = new StreamReader(await package.GetEntry("FedActors.Library.nuspec")!.OpenAsync());
+        Assert.That(await manifest.ReadToEndAsync(), Does.Match("""id="Akka.Remote" version="\[[\d.]+\]"""));
         foreach (var file in (string[])["csharp/Biopsies.csproj", "csharp/Program.cs", "breast-tumour/biopsies.csv"])
         {
             var copy = new FileInfo(Path.Combine(_folder.FullName, file));

@@ -76,11 +76,13 @@ public sealed class ReadmeTests
         {
             File.WriteAllText(Path.Combine(folder, "example.py"), example["python".Length..]);
             // The venv sees the tests' Hatchling and pandas, so without build isolation pip needs no network.
+            // It takes the program that is already built. The Cake target Install lets pip build its own.
             using var shell = new Fedactors.RunningProcess("bash", ["-ec", $"""
                 ln -s "$PWD/python" "$PWD/samples" "$PWD/src" '{folder}'
                 cd '{folder}'
                 '{Needs.TorchPython}' -m venv --system-site-packages venv
                 . venv/bin/activate
+                export FEDACTORS_WHEEL_SYSTEM=none PATH="$PWD/src/FedActors.Cli/bin/Release/net10.0:$PATH"
                 pip() (command pip "$@" --no-build-isolation)
                 {install["sh".Length..]}
                 python example.py
