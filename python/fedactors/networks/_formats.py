@@ -193,10 +193,16 @@ def _count_frames(dataset: Any) -> int:
 
 
 def _read_frames(dataset: Any, is_mask: bool) -> list[np.ndarray]:
-    from pydicom import pixels
+    from pydicom import pixels, uid
 
-    if not pixels.get_decoder(dataset.file_meta.TransferSyntaxUID).is_available:
-        raise ImageError("The compression of this DICOM file needs the Python package pylibjpeg or gdcm.")
+    syntax = dataset.file_meta.TransferSyntaxUID
+    decoder = pixels.get_decoder(syntax)
+    is_beyond_pillow = syntax == uid.JPEGExtended12Bit and dataset.BitsStored > 8
+    if not decoder.is_available or (is_beyond_pillow and "pylibjpeg" not in decoder.available_plugins):
+        raise ImageError(
+            "The compression of this DICOM file needs the Python packages pylibjpeg, pylibjpeg-libjpeg and "
+            "pylibjpeg-openjpeg."
+        )
     frames = []
     for index in range(_count_frames(dataset)):
         frame = pixels.pixel_array(dataset, index=index)

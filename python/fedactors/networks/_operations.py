@@ -13,6 +13,10 @@ from typing import Any, Callable, NamedTuple
 import torch
 from torch.nn import functional as F
 
+# Every module that runs or exports a network imports this one first.
+if torch.__version__ < "2.3":
+    raise ImportError(f"This Python has PyTorch {torch.__version__}, but networks need version 2.3 or later.")
+
 MAX_RANK = 12
 MAX_NUMBERS = 2**31 - 1
 MAX_INDEX = 2**24  # float32 holds all whole numbers up to here

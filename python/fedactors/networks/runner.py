@@ -34,6 +34,18 @@ _CALL_WORK = 10**6  # calling an operation takes about as long as so many multip
 _THREAD_WORK = 10**7  # waking a further thread pays for an operation with so many multiplications
 
 
+def choose_device(needs_gpu: bool) -> str:
+    """Returns the GPU if PyTorch can use one, after making it as exact and repeatable as the CPU."""
+    if not torch.cuda.is_available():
+        cause = "cannot reach the GPU. Check its driver" if torch.version.cuda else "was built without CUDA"
+        require(not needs_gpu, f"PyTorch {torch.__version__} {cause}. To use the CPU, set gpus = 0.")
+        return "cpu"
+    os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"
+    torch.use_deterministic_algorithms(True)
+    torch.backends.cudnn.allow_tf32 = False
+    return "cuda"
+
+
 class Runner:
     """A network that fits its limits. It keeps weights, and nothing of a row."""
 
@@ -240,15 +252,11 @@ class Session:
             return {"error": f"PyTorch {torch.__version__} cannot run the network's file: {error!a:.500}"}, b""
 
     def _load(self, request: dict[str, Any]) -> dict[str, Any]:
-        require(torch.__version__ >= "2.1", f"The environment has PyTorch {torch.__version__}, but needs 2.1 or later.")
         require(not request["private"] or _flushes_subnormals(), "This processor cannot flush subnormal numbers.")
         memory = request["memory"]
-        device = "cpu"
-        if torch.cuda.is_available():
-            os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"
-            torch.use_deterministic_algorithms(True)
+        device = choose_device(request["gpu"])
+        if device == "cuda":
             memory = min(memory, torch.cuda.get_device_properties(0).total_memory)
-            device = "cuda"
         with open(self._path, "rb") as stream:
             self._runner = Runner(NetworkFile(stream), memory, device)
         torch.set_num_threads(min(torch.get_num_threads(), self._runner.count_useful_threads()))

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 import needs_torch
 
@@ -19,9 +20,10 @@ from test_export import flatten, write
 from torch import nn
 from torch.nn import functional as F
 
+from fedactors.networks import check
 from fedactors.networks.runner import BASE_BYTES, Session
 
-LOAD = {"type": "load", "memory": 1 << 30, "private": False, "trains": True}
+LOAD = {"type": "load", "memory": 1 << 30, "private": False, "trains": True, "gpu": False}
 
 
 def pack(numbers, seeds=0):
@@ -91,6 +93,15 @@ class Requests(unittest.TestCase):
     def test_a_private_job_is_refused_if_subnormals_are_not_flushed(self):
         reply, _ = Session(self.save(write(nn.Linear(1, 1), [], 1))).handle({**LOAD, "private": True}, b"")
         self.assertIn("subnormal", reply["error"])
+
+    def test_a_job_that_needs_a_gpu_never_falls_back_to_the_cpu(self):
+        with mock.patch("torch.cuda.is_available", return_value=False):
+            reply, _ = Session(self.save(write(nn.Linear(1, 1), [], 1))).handle({**LOAD, "gpu": True}, b"")
+            checked, _ = check._check({"gpu": True}, b"")
+            healthy, _ = check._check({"gpu": False}, b"")
+        self.assertIn("set gpus = 0", reply["error"])
+        self.assertIn("set gpus = 0", checked["error"])
+        self.assertIn("a test network ran on the CPU", healthy["versions"])
 
     def test_a_graph_beyond_the_limits_is_refused_before_it_allocates(self):
         for refusal, op, size, count in [

@@ -92,8 +92,7 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
     {
         var check = $"environment {environment.Name}";
         var result = await EnvironmentCheck.RunAsync(environment, CancellationToken.None);
-        var isForScripts = environment.Name != "default" && EnvironmentRules.FindObstacle(environment) is null;
-        if (result.Fault is not null && isForScripts)
+        if (result.LacksPackage && environment.Name != "default")
             report.Add(check, "for scripts only, because it lacks PyTorch or an image reader");
         else if (result.Fault is { } fault)
             report.Fail(check, fault);

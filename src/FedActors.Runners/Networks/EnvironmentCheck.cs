@@ -6,8 +6,13 @@ using FedActors.Runners.Processes;
 namespace FedActors.Runners.Networks;
 
 /// <param name="Fault">Why the environment cannot run networks; null if it can.</param>
-/// <param name="Versions">Of PyTorch and the readers of images, for people; empty with a fault.</param>
-public sealed record EnvironmentReport(Fault? Fault, string Versions);
+/// <param name="Versions">Of PyTorch and the readers of images, with the device, for people; empty with a fault.
+/// </param>
+public sealed record EnvironmentReport(Fault? Fault, string Versions)
+{
+    /// <summary>Whether the fault is only a package that is not installed, which scripts may not need.</summary>
+    public bool LacksPackage { get; init; }
+}
 
 /// <summary>Checks whether a Python environment can run networks. It runs nothing of a job.</summary>
 public static class EnvironmentCheck
@@ -15,16 +20,23 @@ public static class EnvironmentCheck
     /// <summary>Whether this machine can isolate a process.</summary>
     public static bool HasSandbox => Sandbox.IsAvailable;
 
-    /// <summary>Applies <see cref="EnvironmentRules"/>, and imports PyTorch and the readers of images.</summary>
+    /// <summary>Applies <see cref="EnvironmentRules"/>, imports PyTorch and the readers of images, and trains a tiny
+    /// network. It does not wait for a GPU that another program uses.</summary>
     public static async Task<EnvironmentReport> RunAsync(
         PythonEnvironment environment, CancellationToken cancellationToken)
     {
+        if (EnvironmentRules.FindObstacle(environment) is { } obstacle)
+            return new EnvironmentReport(obstacle, Versions: "");
         try
         {
-            await using var worker = Start(environment, "check");
-            var reply = await GreetAsync(worker, environment, new { }, cancellationToken);
-            var fault = reply.Error is { } error ? EnvironmentRules.Refuse(environment, error) : null;
-            return new(fault, reply.Versions ?? "");
+            var gpus = environment.Gpus == 0 ? null : GpuLock.TryTake(environment, GpuPool.FindOnThisMachine());
+            await using var worker = Start(environment, "check", gpus);
+            var request = new { gpu = environment.RequiresGpu && gpus is not null };
+            var reply = await GreetAsync(worker, environment, request, cancellationToken);
+            if (reply.Error is { } error)
+                return new(EnvironmentRules.Refuse(environment, error), "") { LacksPackage = reply.LacksPackage };
+            var isBusy = environment.Gpus > 0 && gpus is null;
+            return new(null, reply.Versions + (isBusy ? ", because its GPU is in use and was not tried" : ""));
         }
         catch (FaultException e)
         {

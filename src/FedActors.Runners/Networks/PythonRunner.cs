@@ -233,7 +233,14 @@ public sealed class PythonRunner : INetworkRunner
             await _reader.StartAsync(cancellationToken);
         var gpus = _environment.Gpus == 0 ? null : await GpuLock.TakeAsync(_environment, _gpus, cancellationToken);
         _process = EnvironmentCheck.Start(_environment, "runner", gpus, Path.GetFullPath(_job.GraphPath));
-        var request = new { type = "load", memory = MemoryLimit, @private = _job.IsPrivate, trains = _job.Trains };
+        var request = new
+        {
+            type = "load",
+            memory = MemoryLimit,
+            @private = _job.IsPrivate,
+            trains = _job.Trains,
+            gpu = _environment.RequiresGpu,
+        };
         WorkerReply reply;
         try
         {

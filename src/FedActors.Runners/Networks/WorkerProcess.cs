@@ -200,6 +200,8 @@ internal sealed record WorkerReply
 
     public string? Versions { get; init; }
 
+    public bool LacksPackage { get; init; }
+
     public string? Grid { get; init; }
 
     public string? Extension { get; init; }

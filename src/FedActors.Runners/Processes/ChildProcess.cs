@@ -28,6 +28,29 @@ internal static class ChildProcess
             return Process.Start(start)!;
     }
 
+    /// <summary>Adds both redirected outputs to a file, on a system without a shell that does so.</summary>
+    public static void AppendOutput(Process process, string file)
+    {
+        var writing = new Lock();
+        process.OutputDataReceived += Append;
+        process.ErrorDataReceived += Append;
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+
+        void Append(object sender, DataReceivedEventArgs line)
+        {
+            try
+            {
+                lock (writing)
+                    File.AppendAllLines(file, line.Data is null ? [] : [line.Data]);
+            }
+            catch (IOException)
+            {
+                // The node is shortening the file, or has deleted its folder.
+            }
+        }
+    }
+
     /// <summary>Ends a process and its children at once.</summary>
     /// <param name="leadsGroup">Whether it is the first of a process group, as a sandbox is.</param>
     public static void Kill(Process process, bool leadsGroup)

@@ -19,11 +19,12 @@ public static class EnvironmentRules
                 + "interpreter.");
         if (environment.RequiresSandbox && !Sandbox.IsAvailable)
             return Refuse(environment, "The machine has no working sandbox.",
-                "On Linux, install bubblewrap and allow user namespaces, or set sandbox = optional for this "
-                    + "environment.");
-        var cards = gpus.Cards.Length;
+                "On Linux, install bubblewrap and allow user namespaces (on Ubuntu, see docs/deploy/setup.md), or set "
+                    + "sandbox = optional for this environment.");
+        var cards = gpus.ListUsable().Count;
+        var source = gpus.Assigned is null ? "the machine has" : "CUDA_VISIBLE_DEVICES leaves it";
         return environment.Gpus > cards
-            ? Refuse(environment, $"It needs {environment.Gpus} GPUs, but the machine has {cards}.", "Lower gpus.")
+            ? Refuse(environment, $"It needs {environment.Gpus} GPUs, but {source} {cards}.", "Lower gpus.")
             : null;
     }
 

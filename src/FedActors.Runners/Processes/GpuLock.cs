@@ -21,9 +21,9 @@ internal sealed class GpuLock : IDisposable
     private const int CloseOnStart = 1;                                         // FD_CLOEXEC
     private const UnixFileMode ReadableByAll = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    private readonly ImmutableArray<(int Card, FileStream File)> _cards;
+    private readonly ImmutableArray<(string Card, FileStream File)> _cards;
 
-    private GpuLock(ImmutableArray<(int Card, FileStream File)> cards) => _cards = cards;
+    private GpuLock(ImmutableArray<(string Card, FileStream File)> cards) => _cards = cards;
 
     /// <summary>How often a waiting program and an idle one look at the locks.</summary>
     public static TimeSpan Interval { get; } = TimeSpan.FromMilliseconds(250);
@@ -54,6 +54,10 @@ internal sealed class GpuLock : IDisposable
             claims.ForEach(claim => claim.Dispose());
         }
     }
+
+    /// <summary>Null if too few cards are free now.</summary>
+    public static GpuLock? TryTake(PythonEnvironment environment, GpuPool pool) =>
+        TryTake(environment, pool, ownClaims: 0);
 
     /// <summary>Whether some program of this machine waits for one of these cards.</summary>
     public static bool IsWanted(GpuPool pool) =>
@@ -90,13 +94,13 @@ internal sealed class GpuLock : IDisposable
 
     private static GpuLock? TryTake(PythonEnvironment environment, GpuPool pool, int ownClaims)
     {
-        var taken = ImmutableArray.CreateBuilder<(int, FileStream)>();
-        for (var card = 0; card < pool.Cards.Length && taken.Count < environment.Gpus; card++)
+        var taken = ImmutableArray.CreateBuilder<(string, FileStream)>();
+        foreach (var (card, name) in pool.ListUsable().TakeWhile(_ => taken.Count < environment.Gpus))
         {
             if (card >= ownClaims && IsLocked(pool.LocateClaim(card)))
                 continue;
             if (TryLock(pool.LocateLock(card), environment.SharesGpus) is { } file)
-                taken.Add((card, file));
+                taken.Add((name, file));
         }
         var locked = new GpuLock(taken.ToImmutable());
         if (taken.Count == environment.Gpus)

@@ -37,6 +37,9 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
     /// <summary>Whether several programs may use a GPU at once, as the hospitals of a simulation do.</summary>
     internal bool SharesGpus { get; init; }
 
+    /// <summary>Whether a network must not fall back to the CPU. A simulation only takes a GPU that it finds.</summary>
+    internal bool RequiresGpu => Gpus > 0 && !SharesGpus;
+
     /// <summary>The folder with the Python module <c>fedactors</c>.</summary>
     internal static string Modules { get; } = Path.Combine(AppContext.BaseDirectory, "python");
 
@@ -51,11 +54,10 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
             variables.TryAdd("PYTHONUSERBASE", $"{Read("HOME")}/.local");
         var folders = variables.GetValueOrDefault("PYTHONPATH", "").Split(Path.PathSeparator)
             .Append($"{variables.GetValueOrDefault("PYTHONUSERBASE")}/lib");
-        var hidesGpus = Environment.GetEnvironmentVariable("CUDA_VISIBLE_DEVICES") is "" or "-1";
         return new PythonEnvironment("default", Read(Variable) ?? "python3", Variable)
         {
             RequiresSandbox = false,
-            Gpus = hidesGpus ? 0 : Math.Min(1, GpuPool.FindOnThisMachine().Cards.Length),
+            Gpus = Math.Min(1, GpuPool.FindOnThisMachine().ListUsable().Count),
             SharesGpus = true,
             Reads = [.. folders.Where(folder => Path.IsPathRooted(folder) && Directory.Exists(folder))],
             Variables = variables.ToImmutableSortedDictionary(StringComparer.Ordinal),
@@ -78,9 +80,10 @@ public sealed record PythonEnvironment(string Name, string Python, string Where)
     /// <summary>Replaces the node's variables, which can hold secrets, with those of a new process.</summary>
     internal void SetVariables(IDictionary<string, string?> variables, GpuLock? gpus)
     {
+        var systemPath = OperatingSystem.IsWindows() ? variables["PATH"] : "/usr/local/bin:/usr/bin:/bin";
         if (!OperatingSystem.IsWindows())                                       // its programs need many of them
             variables.Clear();
-        variables["PATH"] = $"{Path.GetDirectoryName(Python)}:/usr/local/bin:/usr/bin:/bin";
+        variables["PATH"] = $"{Path.GetDirectoryName(Python)}{Path.PathSeparator}{systemPath}";
         variables["LANG"] = "C.UTF-8";
         variables["PYTHONPATH"] = Modules;
         variables["PYTHONDONTWRITEBYTECODE"] = "1";

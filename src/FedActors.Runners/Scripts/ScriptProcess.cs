@@ -126,7 +126,10 @@ internal sealed class ScriptProcess
         start.WorkingDirectory = Sandbox.IsAvailable ? folder : Path.Combine(folder, ScriptFolder);
         environment.SetVariables(start.Environment, gpus);
         SetFolders(start.Environment, folder);
+        start.RedirectStandardOutput = start.RedirectStandardError = OperatingSystem.IsWindows();
         var process = gpus is null ? StartChild() : gpus.Start(StartChild);
+        if (OperatingSystem.IsWindows())
+            ChildProcess.AppendOutput(process, Path.Combine(folder, LogFile));
         var running = new ScriptProcess(process, folder, gpus);
         running.Watch(environment);
         return running;

@@ -20,6 +20,21 @@ public sealed class GpuLockTests
         Assert.That(taken.Visible, Is.EqualTo("0"));
     }
 
+    [TestCase("2", "2")]
+    [TestCase("3, 1", "1")]
+    [TestCase("GPU-8932f937", "GPU-8932f937")]
+    [TestCase("", null)]
+    [TestCase("-1", null)]
+    [TestCase("7", null)]
+    public void A_program_takes_only_a_card_that_its_user_was_given(string assigned, string? expected)
+    {
+        using var disk = new PatientFiles();
+
+        using var taken = GpuLock.TryTake(Need(1), new GpuPool([0, 1, 2, 3], disk.Folder) { Assigned = assigned });
+
+        Assert.That(taken?.Visible, Is.EqualTo(expected));
+    }
+
     [Test]
     [CancelAfter(30_000)]
     public async Task A_container_with_only_card_2_calls_it_0_and_locks_it_for_the_whole_machine(
