@@ -30,7 +30,7 @@ internal sealed class ConsoleService(
             return;
         await TryAsync(async () =>
         {
-            await OpenAsync(new OidcLogin(intranet, options.LoginLifetime));
+            await OpenAsync(new OidcLogin(intranet, options.LoginLifetime, log));
             log.LogInformation("The console is listening for data officers at https://{Address}/", intranet.Address);
         });
     }

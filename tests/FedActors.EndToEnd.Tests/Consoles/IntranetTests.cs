@@ -43,6 +43,12 @@ public sealed class IntranetTests : StudyFixture
 
         Assert.That($"{Decide("paris", "show trial")}", Does.Contain("Ada Lovelace (ada)"));
         Assert.That(ListAnswers, Is.EqualTo("pending pending approved").After(60_000, 50));
+        Assert.That(AskDoctor(), Does.Contain("accepts the client"));
+        PrivateFile.WriteAllText(Office.PathOf("paris", "client.secret"), "another");
+        Assert.That(AskDoctor(), Does.Contain("refuses the client"));
+
+        string AskDoctor() =>
+            Fedactors.RunHere("doctor", "--json", "--config", Office.PathOf("paris", "node.conf")).Output;
     }
 
     private static async Task<IPage> LogInAsync(Chromium browser, Uri address, string person)

@@ -7,7 +7,6 @@ const provider = new Provider(`http://127.0.0.1:${port}`, {
   clients: [{
     client_id: "console",
     client_secret: "only-for-this-test",
-    token_endpoint_auth_method: "client_secret_post",
     redirect_uris: [`https://localhost:${consolePort}/signin-oidc`],
   }],
   claims: { openid: ["sub"], profile: ["name", "groups"] },
