@@ -22,11 +22,11 @@ internal sealed class FedCommandActor : CommandHandlerActor
     public FedCommandActor(OperatorHub hub) : base(FedCommands.Palette)
     {
         _hub = hub;
-        foreach (var (command, definition) in FedCommands.All)
+        foreach (var (command, flag, definition) in FedCommands.All)
             Process(definition.Name, typed =>
             {
                 var sender = Sender;
-                AnswerAsync(command, typed, sender).PipeTo(sender, failure: e => new ErroredCommandResponse(
+                AnswerAsync(command, flag, typed, sender).PipeTo(sender, failure: e => new ErroredCommandResponse(
                     $"An unexpected error occurred ({e.GetType().Name})."));
             });
     }
@@ -39,12 +39,12 @@ internal sealed class FedCommandActor : CommandHandlerActor
     }
 
     // This method runs outside the actor. It must not touch the actor's fields after its first await.
-    private async Task AnswerAsync(OperatorCommand command, Command typed, IActorRef sender)
+    private async Task AnswerAsync(OperatorCommand command, OperatorArgument? flag, Command typed, IActorRef sender)
     {
         try
         {
             var clock = _hub.Clock;
-            var request = command.Parse(argument => ReadValue(command, argument, typed));
+            var request = command.Parse(argument => argument == flag ? "" : ReadValue(command, argument, typed));
             await foreach (var reply in HubCommands.RunAsync(_hub, request, _end.Token))
                 foreach (var line in ReplyText.Write(request, reply, clock.GetUtcNow()).Split('\n'))
                     sender.Tell(new CommandResponse(line, false));
@@ -62,6 +62,8 @@ internal sealed class FedCommandActor : CommandHandlerActor
 
     private static string? ReadValue(OperatorCommand command, OperatorArgument argument, Command typed)
     {
+        if (FedCommands.IsSwitch(argument))
+            return null;
         var name = FedCommands.SwitchOf(argument);
         var value = typed.Arguments.FirstOrDefault(pair => pair.Item1 == name)?.Item2;
         if (value is null && argument.IsRequired)

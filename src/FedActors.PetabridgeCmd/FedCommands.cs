@@ -6,29 +6,36 @@ namespace FedActors.PetabridgeCmd;
 
 /// <summary>
 /// The operator commands as Petabridge.Cmd commands. <c>rounds watch</c> is called <c>fed rounds-watch</c>. Every value
-/// has a switch, because <c>pbm</c> has no positional values.
+/// has a switch, because <c>pbm</c> has no positional values. Every switch of <c>pbm</c> takes a value, so one without
+/// a value becomes part of the name: <c>--last</c> gives a second command that ends in <c>-last</c>.
 /// </summary>
 internal static class FedCommands
 {
     /// <summary>The first word of every command.</summary>
     public const string Name = "fed";
 
-    /// <summary>Every command that an operator may run, with its Petabridge.Cmd definition.</summary>
-    public static ImmutableArray<(OperatorCommand Command, CommandDefinition Definition)> All { get; } =
+    /// <summary>Every command that an operator may run, with the switch that it turns on and its definition.</summary>
+    public static ImmutableArray<(OperatorCommand Command, OperatorArgument? On, CommandDefinition Definition)> All
+    { get; } =
     [
-        .. OperatorPalette.All.Where(command => command.Roles.Contains(Caller.Machine.Role))
-            .Select(command => (command, DefinitionOf(command))),
+        .. from command in OperatorPalette.All
+           where command.Roles.Contains(Caller.Machine.Role)
+           from flag in (OperatorArgument?[])[null, .. command.Arguments.Where(IsSwitch)]
+           select (command, flag, DefinitionOf(command, flag)),
     ];
 
     public static CommandPalette Palette { get; } = new(Name, All.Select(pair => pair.Definition).ToArray());
 
     public static string SwitchOf(OperatorArgument argument) => "--" + argument.Name;
 
-    private static CommandDefinition DefinitionOf(OperatorCommand command)
+    public static bool IsSwitch(OperatorArgument argument) => argument.Kind == ArgumentKind.Switch;
+
+    private static CommandDefinition DefinitionOf(OperatorCommand command, OperatorArgument? flag)
     {
-        var builder = new CommandDefinitionBuilder().WithName($"{command.Group}-{command.Name}").WithDescription(
-            command.Description);
-        foreach (var argument in command.Arguments)
+        var builder = new CommandDefinitionBuilder()
+            .WithName($"{command.Group}-{command.Name}{(flag is null ? "" : $"-{flag.Name}")}")
+            .WithDescription($"{command.Description} {flag?.Description}".TrimEnd());
+        foreach (var argument in command.Arguments.Where(argument => !IsSwitch(argument)))
             builder = builder.WithArgument(made => made
                 .WithName(argument.Name)
                 .WithDescription(argument.Kind == ArgumentKind.File

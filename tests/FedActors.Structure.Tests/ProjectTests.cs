@@ -35,7 +35,7 @@ public sealed class ProjectTests
         ["Web"] = ["Reports"],
         ["Hospital.Admin"] = ["Hospital", "Runners", "Web"],
         ["Client"] = ["Infrastructure", "Runners", "Web"],
-        ["Node"] = ["Hub", "Hospital.Admin", "PetabridgeCmd"],
+        ["Node"] = ["Hub", "Hospital.Admin", "PetabridgeCmd", "PetabridgeStub"],
         ["Simulation"] = ["Hub", "Hospital.Admin", "Client"],
         ["Facade"] = ["Simulation"],
         ["Cli"] = ["Node", "Simulation"],

@@ -297,7 +297,8 @@ internal sealed class HubExchange(HubEndpoint hub, LeaderCall call)
             HttpRequestError.ProxyTunnelError => "the proxy could not connect to it",
             HttpRequestError.NameResolutionError => "this machine cannot resolve its address or its proxy's",
             HttpRequestError.ConnectionError => "nothing is accepting connections at this address",
-            HttpRequestError.SecureConnectionError => "the TLS handshake failed, or its certificate is not valid",
+            HttpRequestError.SecureConnectionError =>
+                "the TLS handshake failed. Its certificate is not valid, or this system lacks TLS 1.3",
             HttpRequestError.InvalidResponse => NotAnEndpoint,
             _ => ClosedEarly,
         };

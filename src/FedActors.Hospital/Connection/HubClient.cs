@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Runtime.Serialization;
+using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using FedActors.Hospital.Faults;
 using FedActors.Infrastructure.Faults;
@@ -357,6 +358,9 @@ public sealed class HubClient : IHubClient
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
                 when _certificateFault is { } certificateFault =>
                     new HubException(certificateFault with { Where = $"{hub}" }, cause: failure),
+            HttpRequestException { InnerException: AuthenticationException } =>
+                CreateException(InfrastructureFaults.HubUnreachable, $"{TlsFailure.Describe(failure)}.",
+                    $"Check that this system has TLS 1.3, and that {firewall}."),
             HttpRequestException
             {
                 HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError,

@@ -129,21 +129,13 @@ public sealed class HubPort : IAsyncDisposable
     /// <summary>The port that hospitals connect to.</summary>
     public int Port { get; private set; }
 
-    /// <param name="host">An address of this machine, or its name.</param>
     /// <param name="port">0: the system chooses a port.</param>
     /// <exception cref="IOException">Another program uses the port, or the address does not belong to this
     /// machine.</exception>
     public static async Task<HubPort> OpenAsync(
-        string host, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files, TimeProvider clock,
-        ILoggingAdapter log, PortServices? services = null, SslProtocols tls = SslProtocols.Tls13)
+        IPAddress address, int port, MemberIdentity identity, IActorRef gateway, HospitalFiles files,
+        TimeProvider clock, ILoggingAdapter log, PortServices? services = null, SslProtocols tls = SslProtocols.Tls13)
     {
-        var address = IPAddress.TryParse(host, out var parsedAddress)
-            ? parsedAddress
-            : (await Dns.GetHostAddressesAsync(host))[0];
-        // Debian gives a machine's own name a loopback address, which no hospital can reach.
-        if (parsedAddress is null && IPAddress.IsLoopback(address)
-            && !host.Contains("localhost", StringComparison.OrdinalIgnoreCase))
-            address = IPAddress.Any;
         var hubPort = new HubPort(
             new IPEndPoint(address, port), identity, gateway, files, clock, log, services, tls);
         try

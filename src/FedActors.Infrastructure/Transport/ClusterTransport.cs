@@ -62,16 +62,14 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     public override bool IsResponsibleFor(Address remote) => true;
 
-    public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
+    public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var options = _admission.Options;
-        var host = options.Listen.Length > 0 ? options.Listen : options.Self.Host;
-        if (!IPAddress.TryParse(host, out var address))
-            address = (await Dns.GetHostAddressesAsync(host, AddressFamily.InterNetwork))[0];
-        _listener = new TcpListener(address, options.Self.Port);
+        _listener = new TcpListener(ListenAddress.Choose(options.Listen, options.Self.Host), options.Self.Port);
         _listener.Start();
         _ = AcceptAsync(_listener);
-        return (_self.Address.WithProtocol(Scheme), _akka);
+        _log.Info("This node is listening for its cluster on {Address}", _listener.LocalEndpoint);
+        return Task.FromResult((_self.Address.WithProtocol(Scheme), _akka));
     }
 
     public override async Task<AssociationHandle> Associate(Address remoteAddress)

@@ -150,7 +150,7 @@ public sealed class MembershipClient : IDisposable
         HttpRequestError.ProxyTunnelError => "The proxy could not connect to the hub.",
         HttpRequestError.NameResolutionError => "This machine cannot resolve the address of the hub or its proxy.",
         HttpRequestError.ConnectionError => "Could not connect to the hub or a proxy.",
-        HttpRequestError.SecureConnectionError => "The server did not present a valid certificate for this hub.",
+        HttpRequestError.SecureConnectionError => $"{TlsFailure.Describe(failure)}.",
         _ => "The hub ended the connection. It does so if a key is revoked, or if an invitation has expired.",
     };
 

@@ -123,7 +123,4 @@ public sealed record HubNodeOptions(
             "Choose a different port. For the management port, auto is one above the hospitals' port, or 7072 if that "
             + "is below 1024.");
     }
-
-    /// <summary>The address to listen on if hospitals connect to <paramref name="address"/>.</summary>
-    public string GetListenAddress(HostPort address) => Listen.Length > 0 ? Listen : address.Host;
 }

@@ -52,13 +52,15 @@ public sealed class Doctor(TimeProvider clock, DatasetLoader loadDatasets)
 
         var ports = new PortDiagnostics(_report, isRunning);
         if (options.Monitoring is { } monitoring)
-            ports.CheckPort("monitoring port", $"{monitoring.Address}", monitoring.Port, "node.monitoring");
+            ports.CheckPort("monitoring port", monitoring.Address, monitoring.Port, "node.monitoring");
         if (options.Hub is { } hub)
             ports.CheckHub(options, hub, identity);
         if (options.Hospital is { } hospital)
         {
             await new HospitalDiagnostics(_report, options, clock).CheckAsync(hospital, loadDatasets, isRunning);
             ports.CheckHospital(hospital);
+            if (hospital.Console.Intranet is { } intranet)
+                await new LoginDiagnostics(_report, intranet, clock).CheckAsync();
             await new HubAccessDiagnostics(_report, hospital, clock).CheckAsync(options, identity, isRunning);
         }
         return _report.Findings;

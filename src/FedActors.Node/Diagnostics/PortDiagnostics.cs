@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Monitoring;
 using FedActors.Infrastructure.Transport;
@@ -27,7 +28,7 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
         {
             if (hub.FindPortConflict(address, options.File) is { } taken)
                 report.Fail("ports", taken);
-            CheckPort("hospitals' port", hub.GetListenAddress(address), address.Port);
+            CheckPort("hospitals' port", hub.Listen, address, "node.hub.listen to an address of this machine");
         }
         if (hub.Management is { } management)
             CheckManagement(management.Listen, hub.GetManagementPort(address), "node.hub");
@@ -39,38 +40,44 @@ internal sealed class PortDiagnostics(DoctorReport report, bool isRunning)
             CheckCluster(cluster);
         if (hospital.Management is { } management)
             CheckManagement(management.Listen, management.Port!.Value, "node.hospital");
+        if (hospital.Console.Intranet is { } intranet)
+            CheckPort("console port", intranet.Listen, intranet.Address, "node.hospital.console.intranet.address");
     }
 
     /// <param name="orElse">The setting that the advice names, if the port is in use.</param>
-    public void CheckPort(string check, string host, int port,
-        string orElse = "node.hub.listen to an address of this machine") => report.Check(check, () =>
-        {
-            if (isRunning)
-                return $"{port}: not checked while the node runs";
-            try
-            {
-                var address = IPAddress.TryParse(host, out var known) ? known : Dns.GetHostAddresses(host).First();
-                using var listener = new TcpListener(address, port);
-                listener.Start();
-                return $"{host}:{port} is free";
-            }
-            catch (Exception e) when (e is SocketException or InvalidOperationException)
-            {
-                throw new FaultException(new Fault(NodeFaults.PortInUse,
-                    $"This node cannot listen on {host}:{port}: {e.Message.TrimEnd('.')}.",
-                    $"port {port}", $"Stop the program that uses the port, or set {orElse}."));
-            }
-        });
+    public void CheckPort(string check, IPAddress listen, int port, string orElse) =>
+        CheckPort(check, $"{listen}", new HostPort("", port), orElse);
 
-    private void CheckCluster(HubClusterOptions cluster) => CheckPort("cluster port",
-        cluster.Listen.Length > 0 ? cluster.Listen : cluster.Self.Host, cluster.Self.Port);
+    private void CheckPort(string check, string listen, HostPort called, string orElse) => report.Check(check, () =>
+    {
+        try
+        {
+            var endpoint = new IPEndPoint(ListenAddress.Choose(listen, called.Host), called.Port);
+            var reach = IPAddress.IsLoopback(endpoint.Address) ? ", for this machine only" : "";
+            if (isRunning)
+                return $"{endpoint}{reach}: not checked while the node runs";
+            using var listener = new TcpListener(endpoint);
+            listener.Start();
+            return $"{endpoint} is free{reach}";
+        }
+        catch (SocketException e)
+        {
+            var host = listen.Length > 0 ? listen : called.Host;
+            throw new FaultException(new Fault(NodeFaults.PortInUse,
+                $"This node cannot listen on {host}:{called.Port}: {e.Message.TrimEnd('.')}.",
+                $"port {called.Port}", $"Stop the program that uses the port, or set {orElse}."));
+        }
+    });
+
+    private void CheckCluster(HubClusterOptions cluster) =>
+        CheckPort("cluster port", cluster.Listen, cluster.Self, "cluster.listen to an address of this machine");
 
     // A frozen node still holds its folder, and the system still accepts connections for it.
     private void CheckManagement(IPAddress listen, int port, string section)
     {
         if (!isRunning)
         {
-            CheckPort("management port", $"{listen}", port, $"{section}.management.port to another port");
+            CheckPort("management port", listen, port, $"{section}.management.port to another port");
             return;
         }
         var endpoint = new IPEndPoint(listen, port);

@@ -119,6 +119,10 @@ internal sealed class HubRole : INodeRole
 #if PETABRIDGE_CMD
         if (_hub.PetabridgePort is not null)
             PetabridgeCmd.FedPaletteHandler.Start(system, Operators);
+#else
+        if (_hub.PetabridgePort is not null)
+            system.Log.Log(Akka.Event.LogLevel.WarningLevel, cause: null,
+                "This node was built without Petabridge.Cmd, so node.hub.petabridge-port stays closed");
 #endif
     }
 
@@ -137,13 +141,13 @@ internal sealed class HubRole : INodeRole
                 Cluster = _hub.Cluster,
                 Hub = Operators,
             };
-        var listen = _hub.GetListenAddress(address);
+        var listen = _hub.Listen.Length > 0 ? _hub.Listen : address.Host;
         var published = _identity.Members.List.Hubs.Select(hub => hub.Host);
         var tls = TlsVersion.Choose(_options.HasTls13Server, [listen, address.Host, .. published]);
         try
         {
-            _port = await HubPort.OpenAsync(
-                listen, address.Port, _identity, gateway, files, _clock, system.Log, services, tls);
+            _port = await HubPort.OpenAsync(ListenAddress.Choose(_hub.Listen, address.Host),
+                address.Port, _identity, gateway, files, _clock, system.Log, services, tls);
         }
         catch (Exception e) when (PortDiagnosis.FindCause(e) is { } cause)
         {

@@ -34,6 +34,17 @@ public sealed class FedPaletteHandlerTests : ActorTest
     }
 
     [Test]
+    public void A_switch_is_part_of_the_name_and_takes_no_value()
+    {
+        var explain = FedCommands.All.Where(one => one.Command.Name == "explain" && one.Command.Group == "rounds")
+            .ToDictionary(one => one.Definition.Name, one => (one.On?.Name, one.Definition.ArgumentsByName.Keys));
+
+        Assert.That(explain.Keys, Is.EqualTo(["rounds-explain", "rounds-explain-last"]));
+        Assert.That(explain.Values.Select(one => one.Name), Is.EqualTo([null, "last"]));
+        Assert.That(explain.Values.SelectMany(one => one.Keys), Has.None.EqualTo("last"));
+    }
+
+    [Test]
     public async Task A_hub_has_no_port_for_pbm_unless_its_file_sets_one()
     {
         await using var federation = new SmallFederation();

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using Akka.Actor;
 using FedActors.Hospital.Connection;
@@ -107,7 +108,7 @@ public sealed class FileTransferTests : ActorTest
         _open.Add(identity);
         _files.Open();
         _files.AllowUploads(Round.Job, Bytes);
-        _port = await HubPort.OpenAsync(Link.Behind, _office.Port, identity,
+        _port = await HubPort.OpenAsync(IPAddress.Parse(Link.Behind), _office.Port, identity,
             ActorRefs.Nobody, _files, TimeProvider.System, Sys.Log);
         return link;
     }

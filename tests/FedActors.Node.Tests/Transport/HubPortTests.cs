@@ -38,7 +38,7 @@ public sealed class HubPortTests : ActorTest
     {
         _identity = _office.Open("hub");
         _port = await HubPort.OpenAsync(
-            "127.0.0.1", _office.Port, _identity, TestActor, _files, _clock, Sys.Log);
+            IPAddress.Loopback, _office.Port, _identity, TestActor, _files, _clock, Sys.Log);
         _files.Open();
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Akka.Actor;
 using FedActors.Hub.Gateway;
 using FedActors.Infrastructure.Membership;
@@ -45,7 +46,7 @@ internal sealed class TappedHub : IAsyncDisposable
         var relay = hub.System.ActorOf(Props.Create<Relay>(tap, gateway));
         var files = hub.Services.GetRequiredService<HubRole>().Files!;
         tap._login = await HubPort.OpenAsync(
-            "127.0.0.1", tap._port, tap._identity, relay, files, TimeProvider.System, hub.System.Log);
+            IPAddress.Loopback, tap._port, tap._identity, relay, files, TimeProvider.System, hub.System.Log);
         return tap;
     }
 
