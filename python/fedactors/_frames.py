@@ -20,13 +20,13 @@ _DURATIONS = ("timedelta", "timedelta64")
 def encode(frame: pd.DataFrame) -> dict[str, Any]:
     """Returns the frame for a request. ``frame.attrs["labels"]`` and ``["units"]`` give words for its columns.
     ``["variable_value_labels"]`` and ``["missing_ranges"]`` say what their codes mean, as pyreadstat writes it."""
-    require_frame(frame)
+    frame = normalize(frame)
     return {"columns": [_encode_column(name, column, frame.attrs) for name, column in frame.items()]}
 
 
 def assign_roles(frame: pd.DataFrame, hospital: str | None, patient: str | None) -> pd.DataFrame:
     """Returns the frame with the columns ``hospital`` and ``patient``. A running number replaces each patient's id."""
-    require_frame(frame)
+    frame = normalize(frame)
     special = {str(name).lower(): name for name in frame.columns}  # the program ignores upper and lower case
     patient = special.get("patient") if patient is None else patient
     hospital = special.get("hospital") if hospital is None else hospital
@@ -41,6 +41,7 @@ def assign_roles(frame: pd.DataFrame, hospital: str | None, patient: str | None)
         numbers = frame[patient].where(frame[patient].astype(object) != "").factorize(sort=True)[0]
         assigned = assigned.drop(columns=patient).assign(patient=np.where(numbers < 0, np.nan, numbers))
     assigned.attrs = frame.attrs
+    assigned.index = assigned.index.set_names([None] * assigned.index.nlevels)  # or the id would become a column again
     return assigned
 
 
@@ -57,12 +58,27 @@ def decode(columns: Sequence[Mapping[str, Any]]) -> pd.DataFrame:
     return frame
 
 
-def require_frame(frame: Any) -> None:
+def normalize(frame: Any) -> pd.DataFrame:
+    """Returns a pandas frame with a column for each named level of its index, and with pandas' own categories. polars
+    frames and Arrow tables are converted."""
     with optional_imports():
         import pandas as pd
 
+    if not isinstance(frame, pd.DataFrame) and hasattr(frame, "to_pandas"):
+        frame = frame.to_pandas()
     if not isinstance(frame, pd.DataFrame):
-        raise TypeError(f"The patients must be a pandas.DataFrame, not a {type(frame).__name__}.")
+        raise TypeError(
+            f"The patients must be a pandas.DataFrame, a polars.DataFrame or a pyarrow.Table, not a {type(frame).__name__}."
+        )
+    plain = frame.copy(deep=False)
+    names = {str(name).lower() for name in frame.columns}
+    for level, name in enumerate(frame.index.names):
+        if name is not None and str(name).lower() not in names:
+            plain[name] = frame.index.get_level_values(level).array
+    for name, dtype in plain.dtypes.items():
+        if hasattr(getattr(dtype, "pyarrow_dtype", None), "ordered"):  # Arrow's dictionary
+            plain[name] = plain[name].array.__arrow_array__().to_pandas().array
+    return plain
 
 
 def _encode_column(name: Any, column: pd.Series, attrs: Mapping[Any, Any]) -> dict[str, Any]:

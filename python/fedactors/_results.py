@@ -117,7 +117,7 @@ class Model:
         return columns.rename(columns=lambda name: name[len("p:") :])
 
     def _predict(self, frame: pd.DataFrame | None, files: PathLike | None) -> pd.DataFrame:
-        frame = self._patients if frame is None else frame
+        frame = self._patients if frame is None else _frames.normalize(frame)
         if frame is None:
             raise ValueError("The patients stay at their hospitals. Give a DataFrame with your own.")
         request = self._create_request(frame, files)

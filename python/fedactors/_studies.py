@@ -257,8 +257,8 @@ class Simulation(Analyses):
     """Simulated hospitals that hold the rows of a DataFrame. ``fa.simulation`` creates it."""
 
     def __init__(self, frame: pd.DataFrame, hospital: str, patient: str | None, shared: Mapping[str, Any]) -> None:
-        _frames.assign_roles(frame, hospital, patient)
-        self._frame = frame
+        self._frame = _frames.normalize(frame)
+        _frames.assign_roles(self._frame, hospital, patient)
         self._hospital = hospital
         self._patient = patient
         self._shared = shared

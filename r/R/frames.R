@@ -11,6 +11,7 @@ encode_column <- function(name, column) {
   read_text <- function(key) as.character(attr(column, key, exact = TRUE) %||% "")[1]
   encoded <- list(name = name, label = read_text("label"), unit = read_text("units"))
   if (inherits(column, c("Duration", "Period", "Interval"))) encoded$unit <- "seconds" # the classes of lubridate
+  if (inherits(column, "integer64") && tolower(name) == "hospital") column <- as.character(column)
   if (is.factor(column)) return(c(encoded, encode_factor(column)))
 
   encoded$valueLabels <- list_value_labels(column)
@@ -64,6 +65,7 @@ assign_roles <- function(data, hospital, patient) {
   if (is.null(special[["hospital"]])) data[["hospital"]] <- data[[hospital]]
   if (is.null(patient)) return(data)
   ids <- data[[patient]]
+  if (inherits(ids, "integer64")) ids <- as.character(ids) # match() would compare its bits
   data[[patient]] <- NULL
   data[["patient"]] <- match(ids, sort(unique(ids[!ids %in% ""]), method = "radix")) - 1
   data
@@ -85,4 +87,9 @@ decode_column <- function(column) {
 
 require_frame <- function(data) {
   if (!is.data.frame(data)) refuse("The patients must be a data frame, not a ", class(data)[1], ".")
+  # readRDS() does not load bit64, and without it, the bits of such a column would be read as doubles.
+  is_long <- vapply(data, inherits, NA, "integer64")
+  if (any(is_long) && !requireNamespace("bit64", quietly = TRUE)) {
+    refuse("The column '", names(data)[is_long][1], "' has the class integer64. Run install.packages(\"bit64\").")
+  }
 }

@@ -21,7 +21,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     /// <exception cref="FaultException">FA-20nn: the query fails, or a row breaks the dictionary.</exception>
     public static DatasetRows Read(PatientSource source, DataDictionary dictionary)
     {
-        var table = PatientSqlQuery.Read(source, PatientRoles.IsName);
+        var table = PatientSqlQuery.Read(source, dictionary);
         if (table.Find(PatientRoles.Hospital) is not null)
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 "The query has a column 'hospital', which only a simulation needs, because all of a node's patients "

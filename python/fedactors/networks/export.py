@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import io
 import random
+import re
 import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -304,6 +305,8 @@ class _Export:
         description = {**description, "trained": list(self._trained), "tied": self._tied, "graphs": graphs}
         if definition.outcome in ("binary", "class"):
             description["intercepts"] = next(filter(self._shifts_logits, reversed(self._trained)), None)
+        if definition.loss is not None:
+            description["loss"] = _name_loss(definition.loss)
         content = serialize(description, self._tensors | constants)
         Network(NetworkFile(io.BytesIO(content)))
         return content
@@ -461,6 +464,16 @@ def _refuse_scaling_augment(definition: _Definition) -> None:
                 "nn.Sequential(Normalize(mean, std), model), and keep only random changes in augment.",
                 find_definition(definition.augment),
             )
+
+
+def _name_loss(loss: Callable) -> str:
+    """Names a loss for the methods, with its class weights: ``BCEWithLogitsLoss(pos_weight=15)``."""
+    name = getattr(loss, "__name__", type(loss).__name__).strip("<>")
+    for key in ("pos_weight", "weight"):
+        weights = getattr(loss, key, None)
+        if isinstance(weights, torch.Tensor):
+            name += f"({key}={','.join(f'{weight:.4g}' for weight in weights.flatten().tolist())})"
+    return re.sub(r"[^\w()=.,]", "_", name, flags=re.ASCII)[:100]
 
 
 def _refuse_competing_channels(definition: _Definition, loss: Program) -> None:

@@ -21,6 +21,7 @@ public sealed class JobDraft
 
     private readonly TargetDraft _target;
     private readonly string _query;
+    private readonly string? _timeZone;
     private readonly Table _table;
     private readonly DataDictionary _dictionary;
 
@@ -29,6 +30,7 @@ public sealed class JobDraft
     public JobDraft(QueryDraft query, TargetDraft target, PatientSource source)
     {
         _target = target;
+        _timeZone = source.TimeZone;
         _query =
             query.BuildSql(target.Condition is null ? null : $"{target.Condition} AS {Sql.Name(target.Plan.Name)}");
         var table = PatientSqlQuery.Read(source with { Query = _query }, column => column is "patient" or "hospital");
@@ -100,6 +102,8 @@ public sealed class JobDraft
         ];
         if (NamesImages())
             lines.Add("# This model does not see the images. To train on them, see docs/research/pytorch.md.");
+        if (_timeZone is not null)
+            lines.Add($"data.{PatientSource.TimeZoneKey} = {HoconWriter.FormatText(_timeZone)}");
         // Three quotes would end the text.
         lines.Add(_query.Contains("\"\"\"", StringComparison.Ordinal)
             ? $"data.query = {HoconWriter.FormatText(_query)}"

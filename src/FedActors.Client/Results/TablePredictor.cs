@@ -69,10 +69,11 @@ public sealed class TablePredictor
         Table = model.NormalizeValues(table);
         if (model.Metadata.Network is not null)
             Network = new NetworkPredictor(model, source.Folders) { KeepsFeatures = readsTarget };
+        RequireNumbers(inputs, source);
         RawOutputs = Network?.Predict(Table, cancellationToken) ?? model.Predict(Table);
         Risks = model.Baseline is { } baseline ? SplitRisks(baseline, RawOutputs) : [];
         RowNotes = [.. table.Notes, .. ListConcerns(), .. Network?.Notes ?? []];
-        Notes = [.. model.Notes, .. ListAdvice(table), .. RowNotes];
+        Notes = [.. model.Notes, .. ListAdvice(), .. RowNotes];
     }
 
     /// <summary>The input table, with values converted to the model's spelling.</summary>
@@ -98,6 +99,15 @@ public sealed class TablePredictor
     public object?[] ListPredictions() =>
         ToPredictionCells(_model.Metadata, Risks is [.., var last] ? last.Risks : RawOutputs);
 
+    // As at a hospital, a value such as <5 among numbers is refused. The model itself refuses a column of words.
+    private void RequireNumbers(IEnumerable<DeclaredColumn> inputs, PatientSource source)
+    {
+        var numbers = inputs.Where(input => input.Type is ColumnType.Number or ColumnType.Boolean)
+            .Where(input => Table.Find(input.Name) is { IsText: true } column && !column.ParsedValues.All(double.IsNaN))
+            .Select(input => new DeclaredColumn(input.Name, ColumnType.Number));
+        new DictionaryCheck(Table, source).Apply(new DataDictionary(numbers));
+    }
+
     // Type inference reads a column with only F as boolean, and a column with only 1 as a number.
     private Table RereadCategoriesAsText(Table table, IEnumerable<DeclaredColumn> columns)
     {
@@ -105,7 +115,7 @@ public sealed class TablePredictor
             .Select(declaredColumn => declaredColumn.Name);
         var misread = categories.Distinct().Select(table.Find).OfType<Column>().Where(column => !column.IsText)
             .Select(column => column.Name).ToList();
-        if (misread.Count > 0 && AreAllReadBy("read_csv"))
+        if (misread.Count > 0 && AreAllReadBy("read_csv", "read_xlsx"))
             return ReadWith($"types = {TableFiles.BuildTextTypes(misread)}");
         return table;
     }
@@ -212,17 +222,12 @@ public sealed class TablePredictor
         }
     }
 
-    private IEnumerable<string> ListAdvice(Table table)
+    private IEnumerable<string> ListAdvice()
     {
         var design = _model.Design;
         if (_model.Baseline is { } baseline)
             yield return $"Each prediction is the risk of the event by '{design.Target.Time}' = "
                 + $"{NumberText.Of(baseline.Times.Max())}.";
-        foreach (var column in design.Columns.Select(input => table.Find(input.Name)).OfType<Column>())
-        {
-            if (ColumnChecks.GetThousandsSeparatorAdvice(column, table) is { } advice)
-                yield return $"'{column.Name}': {advice}";
-        }
     }
 
     private IEnumerable<string> ListConcerns()
@@ -235,19 +240,19 @@ public sealed class TablePredictor
     private Table ReadAsWritten()
     {
         var copy = Table;
-        if (AreAllReadBy("read_csv"))
-            copy = ReadWith("all_varchar = true, header = true");
+        if (AreAllReadBy("read_csv", "read_xlsx"))
+            copy = ReadWith("all_varchar = true");
         else if (AreAllReadBy("read_json"))
             copy = ReadWith($"columns = {TableFiles.BuildTextTypes(Table.Columns.Select(column => column.Name))}");
         return copy.Rows == Table.Rows ? copy : Table;
     }
 
-    private bool AreAllReadBy(string reader) =>
-        _files.Length > 0 && _files.All(file => PatientSqlQuery.GetReaderFunction(file) == reader);
+    private bool AreAllReadBy(params string[] readers) =>
+        _files.Length > 0 && _files.All(file => readers.Contains(PatientSqlQuery.GetReaderFunction(file)));
 
     private Table ReadWith(string options)
     {
-        var from = TableFiles.BuildReaderCall([.. _files.Select(Path.GetFullPath)], missingMarkers: [], options);
+        var from = TableFiles.BuildFromClause([.. _files.Select(Path.GetFullPath)], options);
         return Read(TableFiles.ChooseSource([], $"SELECT * FROM {from}"));
     }
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
+using FedActors.Datasets.Queries;
 using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
@@ -10,7 +10,7 @@ namespace FedActors.Datasets.Drafting;
 /// <param name="Missing">Rows without a value.</param>
 /// <param name="Values">The range of numbers, or the most frequent words.</param>
 /// <param name="Remark">Anything suspicious, with what to do; empty if the column is fine.</param>
-public sealed partial record ColumnProfile(string Name, string Kind, int Missing, string Values, string Remark)
+public sealed record ColumnProfile(string Name, string Kind, int Missing, string Values, string Remark)
 {
     private const int MaxValuesShown = 4;
 
@@ -22,10 +22,6 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     // Appointments can lie a year ahead.
     private static readonly string InAYear =
         DateTime.UtcNow.AddYears(1).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
-
-    // Three numbers and an optional time: 2015-01-02, 2.1.15, 01/02/2015 13:45.
-    [GeneratedRegex(@"^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}([ T]\d{1,2}:\d{2}.*)?$")]
-    private static partial Regex DatePattern();
 
     /// <param name="type">The database's type if it is neither a number nor a word; otherwise null.</param>
     public static ColumnProfile Of(Column column, int rows, string? type)
@@ -58,12 +54,13 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 
     private static string AdviseOnDates(Column column)
     {
-        if (!column.DistinctValues.Any(date => string.CompareOrdinal(date, InAYear) > 0))
-            return $"Convert it to a number, for example date_diff('day', \"{column.Name}\", another_date).";
-        var name = Sql.Name(column.Name);
-        return "Some dates are in the future because their years have two digits. Write: "
-            + $"if({name} > current_date, {name} - INTERVAL 100 YEARS, {name}).";
+        var future = column.DistinctValues.Where(date => string.CompareOrdinal(date, InAYear) > 0).ToList();
+        return future.Count > 0
+            ? Format(ValueAdvice.Choose(column.Name, future, FileReaders.Csv))
+            : $"Convert it to a number, for example date_diff('day', \"{column.Name}\", another_date).";
     }
+
+    private static string Format(ValueAdvice advice) => $"It has {advice.Cause}. {advice.Fix}";
 
     private static ColumnProfile ProfileNumbers(Column column, int[] rows, int missing)
     {
@@ -99,12 +96,11 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 return concern;
             if (!column.IsText)
                 return "";
-            var nonNumericValues = column.DistinctValues.Where((_, k) => double.IsNaN(column.ParsedValues[k])).Take(3)
-                .ToList();
-            if (nonNumericValues.Count == 0)
+            var others = column.DistinctValues.Where((_, k) => double.IsNaN(column.ParsedValues[k])).Take(3).ToList();
+            if (others.Count == 0)
                 return "The numbers contain commas. The range shows how they are read.";
-            return $"Some values are not numbers, such as {string.Join(", ", nonNumericValues.Select(Truncate))}. "
-                + "Correct them, or declare them as missing.";
+            return $"Some values are not numbers, such as {string.Join(", ", others.Select(Truncate))}. "
+                + ValueAdvice.Choose(column.Name, column.DistinctValues).Fix;
         }
     }
 
@@ -112,7 +108,7 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
     {
         var values = column.DistinctValues;
         var nonMissing = rows.Length - missing;
-        if (values.Length > 0 && values.Count(value => DatePattern().IsMatch(value)) >= 0.9 * values.Length
+        if (values.Length > 0 && values.Count(DateFormats.IsDate) >= 0.9 * values.Length
             || ColumnChecks.LooksLikeDates(column))
             return new ColumnProfile(
                 column.Name, "date", missing, ListFrequentValues(column, rows), AdviseOnTextDates());
@@ -124,11 +120,11 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
 
         string AdviseOnTextDates()
         {
-            if (InferDateFormat(values) is not { } format)
-                return "The dates are text. Some begin with the day and others with the month, so convert them "
-                    + "separately for each hospital.";
-            var function = values.All(DatePattern().IsMatch) ? "strptime" : "try_strptime";
-            return $"The dates are text. Convert them: {function}({Sql.Name(column.Name)}, {format}).";
+            var offending = values.Where(value => !DateOnly.TryParseExact(
+                value.Split(' ', 'T')[0], "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out _));
+            return offending.Any()
+                ? Format(ValueAdvice.Choose(column.Name, offending, FileReaders.Csv))
+                : AdviseOnDates(column);
         }
 
         string Advise()
@@ -139,7 +135,9 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
                 return "Nearly every row has a different value, so it looks like a name or free text.";
             if (values.Length == 1)
                 return AdviseOnSingleValue(column, values[0], missing);
-            return ColumnChecks.GetCaseAdvice(column.Name, values) ?? "";
+            return values.Any(ValueAdvice.IsLimit) && values.Any(value => double.IsFinite(Column.ParseNumber(value)))
+                ? Format(ValueAdvice.Choose(column.Name, values))
+                : "";
         }
     }
 
@@ -147,48 +145,6 @@ public sealed partial record ColumnProfile(string Name, string Kind, int Missing
         missing > 0
             ? $"It has a single value. {ColumnChecks.GetCheckboxAdvice(column.Name, value)}"
             : "It has a single value.";
-
-    // Returns the strptime format of these dates as SQL: a single format, or a list. Returns null if some dates begin
-    // with the month and others with the day.
-    private static string? InferDateFormat(IEnumerable<string> dates)
-    {
-        var formats = dates.Where(date => DatePattern().IsMatch(date))
-            .GroupBy(date => (Mark: date.First(c => !char.IsAsciiDigit(c)),
-                IsYearFirst: date.AsSpan(0, 4).IndexOfAnyExceptInRange('0', '9') < 0,
-                Colons: date.Count(c => c == ':')))
-            .OrderByDescending(group => group.Count()).Select(group => FormatOf([.. group])).Distinct().ToList();
-        // The only other form is that of SAS: 02JAN2015.
-        if (formats.Count == 0)
-            return "'%d%b%Y'";
-        if (formats.Contains(null))
-            return null;
-        if (formats.Count == 1)
-            return formats[0];
-        return $"[{string.Join(", ", formats)}]";
-    }
-
-    // The day comes first, unless a second number is too large for a month.
-    private static string? FormatOf(string[] dates)
-    {
-        var parts = Array.ConvertAll(dates, date => date.Split('.', '-', '/', ' ', 'T'));
-        var first = parts[0];
-        var text = dates[0];
-        var isMonthFirst = Array.Exists(parts, part => int.Parse(part[1], CultureInfo.InvariantCulture) > 12);
-        if (isMonthFirst && first[0].Length < 4
-            && Array.Exists(parts, part => int.Parse(part[0], CultureInfo.InvariantCulture) > 12))
-            return null;
-        string[] order = ["%Y", "%m", "%d"];
-        if (first[0].Length != 4)
-        {
-            var year = first[2].Length == 4 ? "%Y" : "%y";
-            order = isMonthFirst ? ["%m", "%d", year] : ["%d", "%m", year];
-        }
-        var time = text.Count(c => c == ':') switch { 0 => "", 1 => "%H:%M", _ => "%H:%M:%S" };
-        var date = string.Join(text.First(c => !char.IsAsciiDigit(c)), order);
-        if (time.Length == 0)
-            return $"'{date}'";
-        return text.Contains('T', StringComparison.Ordinal) ? $"'{date}T{time}'" : $"'{date} {time}'";
-    }
 
     private static string ListFrequentValues(Column column, int[] rows) => string.Join(", ", rows
         .Where(row => !column.IsMissing(row)).CountBy(column.Code)

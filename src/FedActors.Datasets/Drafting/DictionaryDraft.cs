@@ -52,10 +52,10 @@ public static class DictionaryDraft
     {
         var missing = ListValuesWhere(column, ColumnChecks.IsMissingMark);
         var texts = column.IsText
-            ? column.DistinctValues
+            ? LetterCase.Unify(column, rows).DistinctValues
             : Enumerable.Range(0, rows).Select(column.Text).OfType<string>();
         // As in R, the code 2 comes before 10.
-        var values = texts.Except(missing).OrderBy(Column.ParseNumber)
+        var values = texts.Where(text => !ColumnChecks.IsMissingMark(text)).Distinct().OrderBy(Column.ParseNumber)
             .ThenBy(text => text, StringComparer.OrdinalIgnoreCase).ThenBy(text => text, StringComparer.Ordinal);
         return new DeclaredColumn(column.Name, ColumnType.Category)
         {

@@ -8,39 +8,23 @@ namespace FedActors.Datasets.Drafting;
 public sealed class TableProfile
 {
     private readonly string[] _files;
-    private readonly List<string> _missingMarkers = [];
     private readonly IReadOnlyDictionary<string, string> _otherTypes;
     private readonly PatientSource _source;
 
     /// <param name="names">Files and folders.</param>
     /// <param name="query">Instead of files.</param>
     /// <exception cref="FaultException">The table cannot be read.</exception>
-    public TableProfile(IEnumerable<string> names, string? query, CancellationToken cancellationToken)
+    public TableProfile(
+        IEnumerable<string> names, string? query, CancellationToken cancellationToken, string? timeZone = null)
     {
         _files = [.. names.SelectMany(TableFiles.List)];
-        _source = TableFiles.ChooseSource(_files, query);
-        var result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
-        if (AreCsv)
-            _missingMarkers.AddRange(
-                result.Table.Columns.SelectMany(column => column.DistinctValues).Where(ColumnChecks.IsMissingMark)
-                    .Distinct());
-        if (_missingMarkers.Count > 0)
-        {
-            _source =
-                _source with { Query = $"SELECT * FROM {TableFiles.BuildReaderCall(FullPaths, _missingMarkers)}" };
-            result = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
-        }
-        (Table, _otherTypes) = result;
+        _source = TableFiles.ChooseSource(_files, query, timeZone);
+        (Table, _otherTypes) = PatientSqlQuery.ReadAny(_source, cancellationToken: cancellationToken);
     }
 
     public Table Table { get; }
 
-    /// <summary>Says which texts of a CSV file count as missing; null if there are none.</summary>
-    public string? MissingMarkersNotice => _missingMarkers.Count == 0 ? null
-        : $"Treated as missing: {string.Join(", ", _missingMarkers)}. In a query, write: "
-            + $"read_csv('FILE', nullstr = {TableFiles.BuildNullStrings(_missingMarkers)}).";
-
-    private bool AreCsv => _files.Length > 0 && _files.All(PatientSqlQuery.IsCsv);
+    private bool HasCells => _files.Length > 0 && _files.All(FileReaders.HasCells);
 
     private string[] FullPaths => [.. _files.Select(Path.GetFullPath)];
 
@@ -62,13 +46,13 @@ public sealed class TableProfile
         var decimalIdColumns = ListDecimalIdColumns();
         var draft = new QueryDraft(WriteFrom(relative, decimalIdColumns), Table)
         {
-            DecimalIdColumns = AreCsv ? [] : decimalIdColumns,
+            DecimalIdColumns = HasCells ? [] : decimalIdColumns,
             UnsupportedColumns = [.. _otherTypes.Keys],
         };
         if (!HasFileNames)
             return draft;
         var hospitalExpression = BuildHospitalExpression(relative);
-        var readerCall = TableFiles.BuildReaderCall(FullPaths, _missingMarkers, "filename = true");
+        var readerCall = TableFiles.BuildFromClause(FullPaths, "filename = true");
         var hospitalSource =
             _source with { Query = $"SELECT {hospitalExpression} AS {Sql.Name(hospitalExpression)} FROM {readerCall}" };
         return draft with { Files = PatientSqlQuery.ReadAny(hospitalSource).Table.Columns[0] };
@@ -85,12 +69,13 @@ public sealed class TableProfile
             : "parse_filename(filename, true)";
     }
 
+    // As a drafted dictionary reads the column.
     private ColumnProfile Describe(Column column)
     {
-        var profile = ColumnProfile.Of(column, Table.Rows, _otherTypes.GetValueOrDefault(column.Name));
-        return ColumnChecks.GetThousandsSeparatorAdvice(column, Table) is { } advice
-            ? profile with { Remark = advice }
-            : profile;
+        if (column.IsText && column.DistinctValues.Any(ColumnChecks.IsMissingMark))
+            column = column.MapValues(word => ColumnChecks.IsMissingMark(word) ? null : word);
+        var type = _otherTypes.GetValueOrDefault(column.Name);
+        return ColumnProfile.Of(LetterCase.Unify(column, Table.Rows), Table.Rows, type);
     }
 
     private string WriteFrom(List<string> files, List<string> decimalIdColumns)
@@ -98,13 +83,11 @@ public sealed class TableProfile
         if (files.Count == 0)
             return $"({_source.Query})";
         List<string> options = [];
-        if (AreCsv && decimalIdColumns.Count > 0)
+        if (HasCells && decimalIdColumns.Count > 0)
             options.Add($"types = {TableFiles.BuildTextTypes(decimalIdColumns)}");
         if (HasFileNames)
             options.Add("filename = true");
-        if (options.Count == 0 && _missingMarkers.Count == 0)
-            return TableFiles.BuildFromClause(files);
-        return TableFiles.BuildReaderCall(files, _missingMarkers, [.. options]);
+        return TableFiles.BuildFromClause(files, [.. options]);
     }
 
     // Patient ids with a decimal point: another program wrote 7 as 7.0. Read as text, different ids stay different.

@@ -79,7 +79,8 @@ public sealed record TargetDraft(TargetPlan Plan, string? Condition)
         var word = $"trim({Sql.Name(entry.Name)})";
         foreach (var mark in entry.Missing.Prepend(""))
             word = $"nullif({word}, {Sql.Text(mark)})";
-        return $"{word} = {Sql.Text(value)}";
+        var spellings = column.DistinctValues.Where(other => LetterCase.Fold(other) == LetterCase.Fold(value)).ToList();
+        return spellings.Count > 1 ? $"lower({word}) = lower({Sql.Text(value)})" : $"{word} = {Sql.Text(value)}";
     }
 
     private static FaultException Ask(string question, string fix) =>

@@ -51,12 +51,18 @@ public static class DataFaults
 
     /// <summary>The database rejected the query, and the message comes from the database itself. Because it may quote a
     /// patient's row, a node logs only the safe part, but <c>fedactors doctor</c> displays it in full at the hospital.
-    /// This error also occurs when a CSV file uses a format that the query does not declare, in which case the message
-    /// gives the file and the relevant [option of <c>read_csv</c>](../research/data.md#common-repairs). Dates need a
-    /// <c>dateformat</c> or <c>timestampformat</c> unless they are in ISO format, such as 2024-12-31.</summary>
+    /// This error also occurs when a CSV file or a workbook [cannot be read as a
+    /// table](../research/data.md#files), in which case the message gives the file, the cause and the repair.</summary>
     /// <remedy>Follow the advice in the message. To list a file's columns, run
     /// <c>fedactors data describe FILE</c>.</remedy>
     public static readonly FaultNumber QueryFailed = new(2050, ExitCode.BadInput);
+
+    /// <summary>The query uses times that have an offset from UTC, such as <c>2024-03-01T23:30:00-06:00</c> or a
+    /// <c>timestamptz</c> column. Their hour and day depend on a time zone, which FedActors never takes from the machine
+    /// or the database server.</summary>
+    /// <remedy>Add the hospital's zone beside the query, as in <c>time-zone = "America/Chicago"</c>. With
+    /// <c>--query</c>, pass <c>--time-zone</c>.</remedy>
+    public static readonly FaultNumber TimeZoneMissing = new(2051, ExitCode.BadInput);
 
     /// <summary>The snapshot that a hospital took when it approved the study has been deleted or damaged.</summary>
     /// <remedy>The data officer should restore the <c>snapshots</c> folder or run <c>fedactors study renew</c>. If the

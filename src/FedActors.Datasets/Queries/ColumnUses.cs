@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using FedActors.Tables.Patients;
 using static FedActors.Datasets.Queries.SqlSyntaxTree;
 
@@ -8,7 +9,7 @@ namespace FedActors.Datasets.Queries;
 /// <summary>Walks a query's syntax tree (DuckDB's JSON form) and records how each column is used. The result tells
 /// which columns hold codes, such as the diagnosis 250.00, that must be read as text rather than as numbers. Columns
 /// are identified by name only, so columns of the same name in different tables are treated as one.</summary>
-internal sealed class ColumnUses
+internal sealed partial class ColumnUses
 {
     // Stands for columns whose names the tree does not show, as in COLUMNS('icd.*').
     private const string UnknownColumn = "*";
@@ -22,6 +23,12 @@ internal sealed class ColumnUses
     private readonly List<string> _castToTime = [];
     private readonly List<string> _unquoted = [];
     private readonly List<string> _expanded = [];                               // lab, of lab.*
+    private readonly List<string> _tried = [];
+    private readonly List<string> _inspected = [];
+    private readonly List<(string Column, string Function)> _arguments = [];
+    private readonly List<(string Column, string? Text)> _comparedConstants = [];   // null: a number
+    private readonly List<(string Column, string Format)> _parseFormats = [];
+    private readonly string _sql;
     private readonly JsonNode _outermostQuery;
     private ColumnUses? _nestedFieldUses;
     private bool _sortsByPosition;
@@ -52,19 +59,21 @@ internal sealed class ColumnUses
     }
 
     /// <param name="statement">One statement of DuckDB's json_serialize_sql.</param>
-    public ColumnUses(JsonNode statement) =>
+    /// <param name="query">The statement's text.</param>
+    public ColumnUses(JsonNode statement, string query)
+    {
+        _sql = SqlLiterals.MaskComments(query);
         Visit(_outermostQuery = statement["node"]!, Use.Number, endsAsNumber: false);
+    }
 
     /// <summary>Whether the query joins tables by all columns that they have in common.</summary>
     public bool HasNaturalJoin { get; private set; }
 
-    /// <summary>Whether any column may hold codes, or numbers that are read as text.</summary>
-    public bool HasCodes =>
-        HasNaturalJoin || _comparedColumnGroups.Count > 0 || _ranked.Count > 0
-            || _uses.Exists(use => use.Use is not (Use.Neutral or Use.Number or Use.Returned));
+    /// <summary>Whether the query passes on columns that it does not name.</summary>
+    public bool HasStar => _expanded.Count > 0;
 
-    /// <summary>Whether the query does more than to pass its columns on with a *.</summary>
-    public bool UsesAnyColumn => HasNaturalJoin || _comparedColumnGroups.Count > 0 || _uses.Count > 0;
+    /// <summary>Whether the query's text has the name. The tree hides that of a field, as in visit['day'].</summary>
+    public bool Mentions(string name) => SqlLiterals.Mentions(_sql, name);
 
     /// <summary>Whether the query names the column, joins by it, or may reach it without its name.</summary>
     public bool IsUsed(string column)
@@ -113,6 +122,37 @@ internal sealed class ColumnUses
     /// <summary>Whether the query casts the column to a date or a timestamp. A cast has no format.</summary>
     public bool IsCastToTime(string column) => GetNameAndAliases(column).Overlaps(_castToTime);
 
+    /// <summary>Whether the query casts the column to a date, or gives it to a function for dates.</summary>
+    public bool IsUsedAsDate(string column) =>
+        IsCastToTime(column) || Find(_arguments, column).Exists(DateFunctionPattern().IsMatch);
+
+    /// <summary>Whether the query would need the order of the column's values if they were dates.</summary>
+    public bool MayBeDate(string column) =>
+        IsUsedAsDate(column) || IsRanked(column) || ListComparedWords(column).Exists(DateFormats.IsDate);
+
+    /// <summary>Whether the query gives the column to a function that takes only text.</summary>
+    public bool IsGivenToTextFunction(string column) => Find(_arguments, column).Exists(TextFunctionPattern().IsMatch);
+
+    /// <summary>Whether the query seems to need the column as numbers.</summary>
+    public bool IsComputedWith(string column) =>
+        IsConverted(column) && !IsGivenToTextFunction(column) || Find(_comparedConstants, column).Contains(null);
+
+    /// <summary>The texts with which the query compares the column.</summary>
+    public List<string> ListComparedWords(string column) => [.. Find(_comparedConstants, column).OfType<string>()];
+
+    /// <summary>Whether the query compares the column with a text that is neither a number nor a date.</summary>
+    public bool IsComparedWithWord(string column) =>
+        ListComparedWords(column).Exists(word => double.IsNaN(Column.ParseNumber(word)) && !DateFormats.IsDate(word));
+
+    /// <summary>The formats with which strptime reads the column.</summary>
+    public List<string> ListParseFormats(string column) => Find(_parseFormats, column);
+
+    /// <summary>Whether the column is inside a TRY_CAST, which makes other values missing.</summary>
+    public bool IsTried(string column) => GetNameAndAliases(column).Overlaps(_tried);
+
+    /// <summary>Whether the query looks at the spelling of the column: for signs such as &lt;, its length or parts.</summary>
+    public bool InspectsText(string column) => GetNameAndAliases(column).Overlaps(_inspected);
+
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
     public bool UsesQuotedJsonValue(string field) => !GetNameAndAliases(field).Overlaps(_unquoted)
         && (IsConverted(field) || IsRanked(field) || IsKey(field) || HasNaturalJoin
@@ -124,7 +164,7 @@ internal sealed class ColumnUses
     /// the parent.</param>
     public bool SeesQuotesOf(string parent, string field, Predicate<string> isStructure)
     {
-        _nestedFieldUses ??= new ColumnUses(FlattenFieldPaths(_outermostQuery.Parent!.DeepClone()));
+        _nestedFieldUses ??= new ColumnUses(FlattenFieldPaths(_outermostQuery.Parent!.DeepClone()), _sql);
         return _expanded.Exists(name => Same(name, parent)) && _nestedFieldUses.UsesQuotedJsonValue(field)
             || _nestedFieldUses._uses.Exists(
                 use => use.Column.Split('.', 2) is [var owner, var name] && Same(name, field)
@@ -161,6 +201,12 @@ internal sealed class ColumnUses
     private bool HasUse(ICollection<string> names, Use use) =>
         _uses.Exists(item => item.Use == use && names.Any(name => Same(name, item.Column)));
 
+    private List<T> Find<T>(List<(string Column, T Item)> items, string column)
+    {
+        var names = GetNameAndAliases(column);
+        return [.. items.Where(item => names.Contains(item.Column)).Select(item => item.Item)];
+    }
+
     // Returns the transitive closure, because an alias can itself be aliased.
     private HashSet<string> GetNameAndAliases(string column)
     {
@@ -192,6 +238,7 @@ internal sealed class ColumnUses
         AddRankings(part);
         AddConversions(part);
         AddComparisons(part);
+        AddArguments(part);
         if (IsComparison(part) && GetOperands(part) is [JsonObject first, .. var others]
             && others.All(IsNonNumericString)
             && IsCastToText(first) && first["child"]!["column_names"] is not null)
@@ -264,7 +311,7 @@ internal sealed class ColumnUses
             && !GetPassedThroughColumns(part).Any())
             _converted.AddRange(part.Items("children").SelectMany(GetPassedThroughColumns));
         if (IsCastToTime(part))
-            _castToTime.AddRange(GetPassedThroughColumns(UnwrapTrim(part["child"])));
+            _castToTime.AddRange(GetColumnsOrField(UnwrapText(part["child"])));
         if (function == "->>" || function.StartsWith("json_", StringComparison.Ordinal))
             _unquoted.AddRange(GetPassedThroughColumns(part.Items("children").FirstOrDefault()));
         else if (part.ContainsKey("cast_type") && !IsCastToText(part))
@@ -288,6 +335,48 @@ internal sealed class ColumnUses
             operands = [part["child"], .. part["subquery"]!["node"].Selected()];
         if (operands.SelectMany(GetPassedThroughColumns).ToList() is { Count: > 1 } columns)
             _comparedColumnGroups.Add(columns);
+    }
+
+    private void AddArguments(JsonObject part)
+    {
+        var function = part.Text("function_name");
+        JsonNode?[] operands = [part["input"], part["lower"], part["upper"], .. GetOperands(part)];
+        var texts = operands.Select(GetStringLiteral).OfType<string>().ToList();
+        _arguments.AddRange(operands.SelectMany(GetColumnsOrField).Select(column => (column, function)));
+        if (part.Text("try_cast") == "true" || part.Text("type") == "OPERATOR_TRY")
+            _tried.AddRange(ListColumnsInside(part));
+        if (texts.Exists(text => text.AsSpan().ContainsAny("<>≤≥")) || function is ['r', 'e', 'g', ..] or "substring" or "length")
+            _inspected.AddRange(ListColumnsInside(part));
+        if (function is "strptime" or "try_strptime")
+            _parseFormats.AddRange(
+                from column in ListColumnsInside(part)
+                from format in part.OwnParts().Select(inner => GetStringLiteral(inner as JsonObject)).OfType<string>()
+                where format.Contains('%', StringComparison.Ordinal)
+                select (column, format));
+        var compares = part.Text("type").StartsWith("COMPARE", StringComparison.Ordinal)
+            || part.Text("type") == "OPERATOR_COALESCE" || function is "nullif" or "~~" or "!~~";
+        if (compares)
+            _comparedConstants.AddRange(
+                from column in operands.Select(UnwrapText).SelectMany(GetColumnsOrField)
+                from constant in operands
+                where constant.Text("class") == "CONSTANT"
+                select (column, GetStringLiteral(constant)));
+    }
+
+    private static IEnumerable<string> ListColumnsInside(JsonObject part) =>
+        part.OwnParts().OfType<JsonObject>().SelectMany(inner => GetFieldPath(inner).TakeLast(1));
+
+    // For visits[1].day, this is day.
+    private static IEnumerable<string> GetColumnsOrField(JsonNode? node) =>
+        node is JsonObject part && GetFieldPath(part) is [_, .., var name] ? [name] : GetPassedThroughColumns(node);
+
+    private static JsonNode? UnwrapText(JsonNode? node)
+    {
+        if (node is JsonObject part && IsCastToText(part))
+            return UnwrapText(part["child"]);
+        return node.Text("function_name") is "trim" or "ltrim" or "rtrim" or "lower" or "upper"
+            ? UnwrapText(node.Items("children")[0])
+            : node;
     }
 
     // What a part of the tree does with the values in one of its fields.
@@ -339,9 +428,6 @@ internal sealed class ColumnUses
     private static bool IsCastToTime(JsonObject part) => $"{part["cast_type"]?["id"]}" is var type
         && (type == "DATE" || type.StartsWith("TIMESTAMP", StringComparison.Ordinal));
 
-    private static JsonNode? UnwrapTrim(JsonNode? node) =>
-        $"{node?["function_name"]}" is "trim" or "ltrim" or "rtrim" ? node.Items("children").FirstOrDefault() : node;
-
     private static bool IsCastToText(JsonObject part) =>
         part["cast_type"]?.ToJsonString().Contains("\"VARCHAR\"", StringComparison.Ordinal) == true;
 
@@ -359,5 +445,14 @@ internal sealed class ColumnUses
         GetStringLiteral(operand) is { } text && double.IsNaN(Column.ParseNumber(text));
 
     private static string? GetStringLiteral(JsonNode? operand) =>
-        operand?["value"]?["value"] is { } value && value.GetValueKind() == JsonValueKind.String ? $"{value}" : null;
+        operand?["value"] is JsonObject constant && constant["value"]?.GetValueKind() == JsonValueKind.String
+            ? $"{constant["value"]}"
+            : null;
+
+    [GeneratedRegex("^(date_?(diff|sub|part|trunc|add)|(iso)?year|quarter|month|week|day|hour|minute|age$|epoch$|strftime)")]
+    private static partial Regex DateFunctionPattern();
+
+    [GeneratedRegex("^(!?~~|regexp_|str(ing)?_|(try_)?strptime|substr|split|[lr]?trim|[lr]pad|(starts|ends)_with"
+        + "|(replace|translate|lower|upper|left|right|len|length|contains|instr|strpos|position)$)")]
+    private static partial Regex TextFunctionPattern();
 }

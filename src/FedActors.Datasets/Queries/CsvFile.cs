@@ -1,328 +1,253 @@
-//  A CSV file, before the database reads it
-//      This class only finds facts for refusals. It repairs nothing.
-//  Encoding:   ASCII characters are the same in UTF-8 and in Latin-1. All others need the name of the encoding.
-//  Last line:  a total or a remark is not a patient.
+//  A CSV file
+//      DuckDB splits the file into text cells, strictly and with a fixed quote. Its own guesses would lose lines
+//      without an error, so we choose the separator and the first row. Then we check the rows that it returns.
 
-using System.Collections.Immutable;
-using System.IO.Compression;
-using System.Text;
+using System.Data.Common;
 using System.Text.RegularExpressions;
+using Apache.Arrow;
+using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Queries;
 
-/// <summary>What the first and the last lines of a CSV file say about it.</summary>
-internal sealed partial class CsvFile(string path, CsvDialect dialect)
+/// <summary>Reads one CSV file, whatever its compression.</summary>
+internal sealed partial class CsvFile(QueryContext context, string path, ReaderOptions options)
 {
-    /// <summary>The encoding of a pure ASCII file, which is valid both as UTF-8 and as Latin-1.</summary>
-    public const string AsciiEncoding = "ascii";
+    // A comma comes last, because it also occurs in names and numbers.
+    private const string Separators = "\t;|,";
 
-    /// <summary>Some lines are in UTF-8 and others in Latin-1.</summary>
-    public const string Mixed = "mixed";
+    // No file has this character. As a separator it gives whole lines, and as a marker it keeps empty cells.
+    private const string Absent = "chr(1)";
 
-    /// <summary>Latin-1 with dashes, curly quotes or the euro sign. The database cannot read it.</summary>
-    public const string Windows = "windows-1252";
+    private const string Lenient = "strict_mode = false", Padded = "null_padding = true, parallel = false";
+    private const string MixedLineEnds = "mixes several kinds of line ends.";
 
-    // These delimiters take precedence over a comma, which can also occur in a name or a number.
-    private const string PreferredDelimiters = "\t;|";
+    // Parts of DuckDB's messages.
+    private const string OpenQuote = "unterminated quote", InvalidState = "reached an invalid state";
 
-    private const int ChunkBytes = 1 << 16, MissingMarkerScanBytes = 1 << 21;
-
-    // Stands for bytes that are not UTF-8.
-    private const char ReplacementCharacter = '\uFFFD';
-
-    // With fewer lines, nothing about the last one is unusual.
-    private const int MinLines = 5;
-
-    // The label of a summary line: "Total", "Mean:", "Subtotal ward 3". Only subtotals and grand totals may have
-    // further text.
-    [GeneratedRegex(@"^((?<word>(sub|grand)[ -]?total)\b.*|(total|totals|sum|mean|average|median|"
-        + @"summe|gesamt|mittelwert|somme|moyenne|totale|totaal|suma)\s*:?)$",
-        RegexOptions.IgnoreCase)]
-    private static partial Regex SummaryLabelPattern();
-
-    // A run of letters or of digits. P17 has the runs P and 17.
-    [GeneratedRegex(@"\p{L}+|\d+")]
-    private static partial Regex LetterOrDigitRunPattern();
-
-    // A hexadecimal or binary literal: 0x1F, 0b101.
-    [GeneratedRegex(@"\b0(x[0-9a-f]+|b[01]+)\b", RegexOptions.IgnoreCase)]
-    private static partial Regex HexadecimalPattern();
-
-    /// <summary>A line near the end that is not a patient.</summary>
-    /// <param name="Cells">Without quotes.</param>
-    /// <param name="Columns">How many cells the other lines have.</param>
-    /// <param name="FirstColumn">The name in the header.</param>
-    /// <param name="Subtotal">How the first cell begins if the file has such a line for each group. Otherwise
-    /// empty.</param>
-    public sealed record FooterLine(ImmutableArray<string> Cells, int Columns, string FirstColumn, string Subtotal);
-
-    private readonly Lazy<(string Text, bool IsCut)> _firstPart = new(() => ReadStart(path, ChunkBytes));
-
-    private bool _isScanned;
-
-    /// <summary>Without its folder.</summary>
-    public string Name => Path.GetFileName(path);
-
-    /// <summary>The cells of the first line. Empty if the file cannot be unpacked.</summary>
-    public ImmutableArray<string> Header => Cells(FirstLines[0], Mark);
-
-    /// <summary>The character between the cells: the declared one, or that of the first line that has one.</summary>
-    public char Mark => dialect.Delimiter is [var declared, ..] ? declared
-        : FirstLines.SelectMany(line => $"{PreferredDelimiters},".Where(delimiter => Cells(line, delimiter).Length > 1))
-            .FirstOrDefault(',');
-
-    /// <summary>Whether a cell of the header is a number, so that the first line is probably a patient.</summary>
-    public bool BeginsWithPatient => Header.Any(IsNumber);
-
-    /// <summary>Whether the file has no line after the names of the columns.</summary>
-    public bool HasOnlyHeader => Header.Length > 1 && !BeginsWithPatient && FirstText.Length < ChunkBytes / 2
-        && !FirstText.AsSpan().Trim().ContainsAny('\r', '\n');
-
-    /// <summary>The marks for missing values in the first megabytes, such as NA, with their columns.</summary>
-    public IEnumerable<(string Column, string Cell)> FindMissingMarkers() =>
-        FindCells(ReadStart(path, MissingMarkerScanBytes), ColumnChecks.IsMissingMark);
-
-    /// <summary>The columns with codes such as 0x1F in the first lines. The database would read them as numbers.
-    /// </summary>
-    public IEnumerable<string> FindHexadecimalColumns() => HexadecimalPattern().IsMatch(FirstText)
-        ? FindCells(_firstPart.Value, HexadecimalPattern().IsMatch).Select(item => item.Column)
-        : [];
-
-    // If the part is cut, its last line can be incomplete.
-    private IEnumerable<(string Column, string Cell)> FindCells(
-        (string Text, bool IsCut) part, Func<string, bool> isWanted)
-    {
-        var header = Header;
-        var delimiter = Mark;
-        return part.Text.Split('\n').Skip(1).SkipLast(part.IsCut ? 1 : 0).Select(line => Cells(line, delimiter))
-            .Where(cells => cells.Length == header.Length)
-            .SelectMany(cells => header.Zip(cells).Where(item => isWanted(item.Second))).Distinct();
-    }
-
-    /// <summary>
-    /// The last line, if it is a total, a remark or half a line, or a subtotal above it. Null if all can be patients.
-    /// </summary>
-    public FooterLine? FindFooter()
-    {
-        // The first line is the header or a part of a line. A cell with several lines has a quote in its last one.
-        var lines = ReadEnd(path).Split('\n').Skip(1).Select(line => line.TrimEnd('\r'))
-            .Where(line => line.Length > 0 && line.Count(letter => letter == '"') % 2 == 0).ToList();
-        if (lines.Count <= MinLines || lines[^1].StartsWith('#'))
-            return null;
-        var delimiter = Mark;
-        var last = Cells(lines[^1], delimiter);
-        var precedingLines = lines.SkipLast(1).Select(line => Cells(line, delimiter)).ToList();
-        // Each group of patients can end with a line of its own.
-        last = precedingLines.Append(last).FirstOrDefault(line => GetSubtotalLabel(line).Length > 0, last);
-        var columns = precedingLines.CountBy(line => line.Length).MaxBy(pair => pair.Value).Key;
-        var regularLines = precedingLines.FindAll(line => line.Length == columns);
-        if (columns < 2 || regularLines.Count < MinLines)
-            return null;
-        var isSummary = GetSubtotalLabel(last).Length > 0
-            || SummaryLabelPattern().IsMatch(last[0]) && !regularLines.Exists(line => line[0] == last[0]);
-        var isUnusual = LooksLikeFooter(last, regularLines);
-        return last.Length < columns || isSummary || isUnusual
-            ? new FooterLine(last, columns, Header is [var first, ..] ? first : "", GetSubtotalLabel(last))
-            : null;
-    }
-
-    // A footer's first cell has a shape that at most 5% of the other lines share. In addition, the line is half
-    // empty, repeats one value, or has a fraction (such as a mean) in a column of integers.
-    private static bool LooksLikeFooter(ImmutableArray<string> cells, List<ImmutableArray<string>> regularLines)
-    {
-        var hasRareShape =
-            20 * regularLines.Count(line => GetShape(line[0]) == GetShape(cells[0])) <= regularLines.Count;
-        if (!hasRareShape || CountFilledCells(cells) == 0)
-            return false;
-        if (2 * CountFilledCells(cells) <= regularLines.Min(CountFilledCells) || cells.All(cell => cell == cells[0]))
-            return true;
-        return Enumerable.Range(1, cells.Length - 1)
-            .Any(k =>
-                IsNumber(cells[k]) && !IsInteger(cells[k]) && regularLines.TrueForAll(line => IsInteger(line[k])));
-    }
-
-    /// <summary>The name of the encoding for the database, or <see cref="AsciiEncoding"/>.</summary>
-    public string DetectEncoding()
-    {
-        try
-        {
-            if (Scan is { IsAscii: true })
-                return AsciiEncoding;
-            // The reader recognises UTF-16 by the first bytes.
-            using var text =
-                new StreamReader(OpenDecompressed(path), new UTF8Encoding(false, throwOnInvalidBytes: true));
-            var letters = new char[ChunkBytes];
-            var isPlain = true;
-            while (text.Read(letters) is > 0 and var read)
-                isPlain &= Ascii.IsValid(letters.AsSpan(0, read));
-            if (text.CurrentEncoding is UnicodeEncoding)
-                return "utf-16";
-            if (isPlain)
-                return AsciiEncoding;
-            return "utf-8";
-        }
-        catch (DecoderFallbackException)
-        {
-            return DetectSingleByteEncoding(path);
-        }
-        catch (InvalidDataException)
-        {
-            // not packed: the database says so
-            return AsciiEncoding;
-        }
-    }
-
-    /// <summary>Whether exactly one of the first two bytes is 0, as for an ASCII character in UTF-16 without a byte
-    /// order mark.</summary>
-    public bool IsUnmarkedUtf16()
-    {
-        using var file = File.OpenRead(path);
-        return file.ReadByte() == 0 != (file.ReadByte() == 0);
-    }
-
-    /// <summary>The result of <see cref="CsvScan.TryScan"/>; null for a dialect that the scan does not know. The first
-    /// use reads the whole file.</summary>
-    public CsvScan? Scan
-    {
-        get
-        {
-            if (!_isScanned && dialect is { Quote: "\"", Escape: "\"", Delimiter: null or [< '\u0080'] })
-                field = Read(path, file => CsvScan.TryScan(file, (byte)Mark));
-            _isScanned = true;
-            return field;
-        }
-    }
-
-    /// <summary>The first line that does not fit the dialect; null if there is none.</summary>
-    public CsvMismatch? FindMismatch()
-    {
-        // Only the database checks a file with a delimiter of several bytes.
-        if (Scan is { IsRegular: true } || dialect.Delimiter is not (null or [< '\u0080']))
-            return null;
-        var lines = new CsvLines(Name, Mark, dialect);
-        return Read(path, file => lines.FindMismatch(new StreamReader(file, Encoding.Latin1, true, ChunkBytes)));
-    }
-
-    private string FirstText => _firstPart.Value.Text;
-
-    private List<string> FirstLines => field ??=
+    // The options that CellTable and TableHead apply, and those that only steer DuckDB's guesses.
+    private static readonly string[] TableOptions =
     [
-        .. FirstText.Split(["\r\n", "\n", "\r"], StringSplitOptions.None).Skip(dialect.Skip)
-            .SkipWhile(dialect.IsComment).Take(MinLines).DefaultIfEmpty(""),
+        .. CellTable.Options, "delim", "quote", "escape", "null_padding", "strict_mode", "ignore_errors", "parallel",
+        "store_rejects", "auto_detect", "sample_size", "files_to_sniff",
     ];
 
-    // The two bytes of ä in UTF-8 are Ã¤ in Latin-1, which no word contains.
-    private static string DetectSingleByteEncoding(string path)
-    {
-        using var text =
-            new StreamReader(OpenDecompressed(path), Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
-        var hasWindowsLetters = false;
-        var utf8LineSurplus = 0;
-        while (text.ReadLine() is { } line)
-        {
-            if (!Ascii.IsValid(line))
-                utf8LineSurplus += System.Text.Unicode.Utf8.IsValid(Encoding.Latin1.GetBytes(line)) ? 1 : -1;
-            hasWindowsLetters |= line.AsSpan().ContainsAnyInRange('\u0080', '\u009F');
-            for (var index = line.IndexOf('\u00C3'); index >= 0; index = line.IndexOf('\u00C3', index + 1))
-            {
-                if (index + 1 < line.Length && line[index + 1] is >= '\u0080' and <= '\u00BF')
-                    return Mixed;
-            }
-        }
-        if (utf8LineSurplus >= 0)
-            return Mixed;
-        if (hasWindowsLetters)
-            return Windows;
-        return "latin-1";
-    }
+    private readonly string _name = Path.GetFileName(path);
+    private bool _hasMixedLineEnds;
+    private string _separator = ",";
 
-    // Returns null if a compressed file is damaged. The database reports that error later.
-    private static T? Read<T>(string path, Func<Stream, T?> read)
-        where T : class
+    /// <exception cref="FaultException">FA-2050: the file is not a table.</exception>
+    public CellFile Open()
     {
         try
         {
-            using var file = OpenDecompressed(path);
-            return read(file);
+            return Read();
         }
-        catch (InvalidDataException)
+        catch (FaultException e) when (e.Faults[0].What.EndsWith(MixedLineEnds, StringComparison.Ordinal))
         {
-            return null;
+            // DuckDB reads such a file only if it is not strict. It then leaves more to our own checks.
+            _hasMixedLineEnds = true;
+            return Read();
         }
     }
 
-    private static Stream OpenDecompressed(string path) => path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
-        ? new GZipStream(File.OpenRead(path), CompressionMode.Decompress)
-        : File.OpenRead(path);
-
-    // One further byte shows whether the file goes on.
-    private static (string Text, bool IsCut) ReadStart(string path, int max)
+    private CellFile Read()
     {
-        var bytes = Read(path, file => ReadFirstBytes(file, max + 1)) ?? [];
-        return (Decode(bytes.AsSpan(0, Math.Min(max, bytes.Length))), bytes.Length > max);
-    }
-
-    private static byte[] ReadFirstBytes(Stream file, int max)
-    {
-        var bytes = new byte[max];
-        return bytes[..file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false)];
-    }
-
-    // A compressed stream cannot seek, so read it to the end and keep the last two chunks.
-    private static string ReadEnd(string path) => Decode(Read<byte[]>(path, file =>
-    {
-        if (file.CanSeek)
-            file.Position = Math.Max(0, file.Length - ChunkBytes);
-        var before = new byte[ChunkBytes];
-        var last = new byte[ChunkBytes];
-        var beforeCount = 0;
-        var lastCount = 0;
-        do
+        try
         {
-            (before, last, beforeCount) = (last, before, lastCount);
-            lastCount = file.ReadAtLeast(last, last.Length, throwOnEndOfStream: false);
+            var start = int.Parse(options.List("skip").FirstOrDefault("0"), provider: null);
+            var wholeLines = Call(start, ["line"], Lenient, $"delim = {Absent}, quote = '', escape = ''");
+            var lines = context.ListValues($"SELECT line FROM {wholeLines} WHERE line <> '' LIMIT {TableHead.MaxRows}");
+            if (lines.Exists(line => line.Contains('\0', StringComparison.Ordinal)))
+                throw Explain("not utf-8", line: "1");
+            _separator = ChooseSeparator(lines);
+            // A header whose names have line breaks is wider than each of its lines.
+            var width = 2 * lines.Select(line => line.Split(_separator).Length).DefaultIfEmpty(1).Max();
+            var rows = ReadFirstRows(start, width, TableHead.MaxRows);
+            var head = TableHead.Find(context, _name, rows, options);
+            var firstPatient = rows.ElementAtOrDefault(head.HasHeader ? head.Row + 1 : head.Row);
+            return Scan(head, start + CountSkippedLines(head, rows, start, width), firstPatient?[0]);
         }
-        while (lastCount == last.Length);
-        return [.. before.AsSpan(0, beforeCount), .. last.AsSpan(0, lastCount)];
-    }) ?? []);
-
-    private static string Decode(ReadOnlySpan<byte> bytes)
-    {
-        // In UTF-16, every other byte of ASCII text is 0. A chunk can begin or end inside a character.
-        var text = Encoding.UTF8.GetString(bytes).Trim(ReplacementCharacter, '\uFEFF');
-        return (text.Contains(ReplacementCharacter, StringComparison.Ordinal) ? Encoding.Latin1.GetString(bytes) : text)
-            .Replace("\0", "", StringComparison.Ordinal);
+        catch (DbException e) when (e.Message.Contains("CSV", StringComparison.Ordinal))
+        {
+            throw Explain(e.Message, LinePattern().Match(e.Message).Groups[1].Value);
+        }
     }
 
-    private static ImmutableArray<string> Cells(string line, char delimiter)
+    // The separator that gives most lines the same number of cells.
+    private string ChooseSeparator(List<string> lines)
     {
-        var cells = ImmutableArray.CreateBuilder<string>();
-        var start = 0;
-        var isQuoted = false;
-        for (var i = 0; i <= line.Length; i++)
+        if (options.Find("delim") is { } declared)
+            return context.ListValues($"SELECT {declared}")[0].Replace(@"\t", "\t", StringComparison.Ordinal);
+        var unquoted = QuotedPattern().Replace(string.Join('\n', lines), "").Split('\n');
+        var best = Separators.MaxBy(CountAgreeingLines);
+        return CountAgreeingLines(best) > 0 ? $"{best}" : ",";
+
+        int CountAgreeingLines(char separator) => unquoted.Select(line => line.Count(separator))
+            .Where(count => count > 0).CountBy(count => count).Select(same => same.Value).DefaultIfEmpty().Max();
+    }
+
+    private List<string[]> ReadFirstRows(int skip, int width, int count)
+    {
+        var columns = Enumerable.Range(0, width).Select(k => $"c{k}");
+        var call = Call(skip, columns, $"{Lenient}, {Padded}, nullstr = {Absent}");
+        return context.ListRows($"SELECT COLUMNS('^c\\d+$') FROM {call} LIMIT {count}");
+    }
+
+    // DuckDB returns no empty lines, but counts them when it skips.
+    private int CountSkippedLines(TableHead head, List<string[]> rows, int start, int width)
+    {
+        var lines = head.Row;
+        while (ReadRow(lines) is { } row && !row.SequenceEqual(rows[head.Row]))
+            lines++;
+        while (head.HasHeader && ReadRow(lines)?.SequenceEqual(rows[head.Row]) == true)
+            lines++;
+        return lines;
+
+        string[]? ReadRow(int skip) => skip == 0 ? rows[0] : ReadFirstRows(start + skip, width, 1).FirstOrDefault();
+    }
+
+    private CellFile Scan(TableHead head, int skip, string? firstCell)
+    {
+        var width = head.Names.Count;
+        var markers = string.Concat(options.List("nullstr").Except([""]).Select(text => $", {Sql.Text(text)}"));
+        var strictness = _hasMixedLineEnds ? Lenient : $"strict_mode = {options.Find("strict_mode") ?? "true"}";
+        var checks = $"{strictness}, store_rejects = true, nullstr = [{Absent}{markers}]";
+        SqlStatements.Run(context.Connection, "DROP TABLE IF EXISTS reject_errors; DROP TABLE IF EXISTS reject_scans");
+        // DuckDB would drop a surplus cell that is empty, although all cells before it may have moved. So the scan has
+        // one more column, and short rows are padded.
+        var scan = new CellScan(width);
+        var isIrregular = false;
+        long? longRow = null;
+        var beginsRight = firstCell is null;
+        scan.Run(context, Call(skip, [.. head.Names, "fedactors_surplus"], $"{checks}, {Padded}"), (batch, row) =>
         {
-            if (i < line.Length && line[i] == '"')
-                isQuoted = !isQuoted;
-            if (i < line.Length && (isQuoted || line[i] != delimiter))
+            CheckTexts(batch, width, row);
+            beginsRight |= row == 0 && (((StringArray)batch.Column(0)).GetString(0) ?? firstCell) == firstCell;
+            var surplus = batch.Column(width);
+            isIrregular |= batch.Column(width - 1).NullCount > 0 || surplus.NullCount < batch.Length;
+            if (surplus.NullCount < batch.Length)
+                longRow ??= row + scan.ListFilledRows(batch).Cast<int?>().FirstOrDefault(k => surplus.IsValid(k!.Value));
+        });
+        // Padding also hides a quote that is never closed. Without it, DuckDB names the line and the cause.
+        if (isIrregular)
+        {
+            var unpadded = new CellScan(width);
+            unpadded.Run(context, Call(skip, head.Names, checks));
+            scan = options.IsOn("null_padding") ? scan : unpadded;
+        }
+        var reading = $"{strictness}, ignore_errors = {CheckRejectedLines()}, nullstr = [''{markers}]";
+        if (longRow is not null && !options.Has("ignore_errors", "strict_mode"))
+            throw DescribeLength(Invariant($"Row {longRow + 1:#,0}"), width + 1, width);
+        // DuckDB can lose its place among the skipped lines without an error.
+        if (!beginsRight && (scan.LastRows.Count == 0 || !options.Has("ignore_errors")))
+            throw Explain(InvalidState, line: "");
+        if (options.IsOn("null_padding"))
+            reading += $", {Padded}";
+        if (CellTable.FindFileColumn(context, options, head) is { } fileColumn)
+            reading += $", filename = {Sql.Text(fileColumn)}";
+        return new CellFile(_name, head, scan, typeOf => Call(skip, head.Names, reading, typeOf: typeOf));
+    }
+
+    // Returns whether any line was left out. That is allowed for an empty line, and as the query declares.
+    private bool CheckRejectedLines()
+    {
+        var allowed = $@"error_type::VARCHAR LIKE '%COLUMNS' AND (regexp_full_match(csv_line, '[\s,;|""\x1a]*')
+            OR {options.IsOn("null_padding")} AND error_type = 'MISSING COLUMNS'
+            OR {options.IsOn("ignore_errors")} AND NOT contains(trim(csv_line, chr(10) || chr(13)), chr(10)))";
+        var first = context.ListRows(
+            $"SELECT line, error_message, coalesce(csv_line, '') FROM reject_errors WHERE ({allowed}) IS NOT TRUE "
+                + "ORDER BY line, byte_position DESC LIMIT 1");
+        if (first is [[var line, var message, var text]])
+        {
+            var hasEscapes = text.Contains("\\\"", StringComparison.Ordinal) && !options.Has("escape");
+            // DuckDB does not accept another kind of line end after a closing quote.
+            if (message.Contains(OpenQuote, StringComparison.Ordinal) && !QuotedPattern().Replace(text, "").Contains('"'))
+                message = InvalidState;
+            throw Explain(hasEscapes ? OpenQuote : message, line);
+        }
+        return context.IsTrue("SELECT count(*) > 0 FROM reject_errors");
+    }
+
+    private void CheckTexts(RecordBatch batch, int width, long firstRow)
+    {
+        foreach (var (column, cells) in batch.Arrays.Take(width).Cast<StringArray>().Index())
+        {
+            var bytes = cells.Values[..cells.ValueOffsets[^1]];
+            // Latin-1 reads the ü of UTF-8 as Ã¼, which no word contains.
+            if (bytes.IndexOf([(byte)0xC3, (byte)0x83, (byte)0xC2]) >= 0 && options.Has("encoding"))
+                throw context.Refuse($"{_name} has letters in UTF-8, but the query declares another encoding.",
+                    "Save all files in UTF-8, and remove the option encoding.");
+            if (!bytes.ContainsAny("\r\n"u8))
                 continue;
-            cells.Add(line[start..i].Trim().Trim('"'));
-            start = i + 1;
+            foreach (var row in Enumerable.Range(0, cells.Length).Where(row => cells.GetBytes(row).ContainsAny("\r\n"u8)))
+                CheckLineBreaks(cells.GetString(row), firstRow + row, column, perRow: width - 1);
         }
-        return cells.ToImmutable();
     }
 
-    private static bool IsNumber(string cell) => !double.IsNaN(Column.ParseNumber(cell));
+    // Two stray quotes turn the end of one row, the rows below and the start of another into a single cell.
+    private void CheckLineBreaks(string cell, long row, int column, int perRow)
+    {
+        int[] counts = [.. cell.ReplaceLineEndings("\n").Split('\n').Select(line => line.Split(_separator).Length - 1)];
+        var joinsRows = counts[0] == perRow - column && counts[^1] == column;
+        if (!options.Has("quote") && (joinsRows || counts[1..^1].Contains(perRow)))
+            throw context.Refuse(
+                Invariant($"In row {row + 1:#,0} of {_name}, a cell in quotes seems to contain the following rows."),
+                "Remove the stray quotes, which would swallow these patients. If no cell needs quotes, write "
+                    + "read_csv('FILE', quote = ''). If the cell really has several lines, write quote = '\"'.");
+    }
 
-    private static bool IsInteger(string cell) =>
-        Column.ParseNumber(cell) is var number && number == Math.Floor(number);
+    // DuckDB's message quotes the line, so only its kind is passed on.
+    private FaultException Explain(string message, string line)
+    {
+        if (EncodingPattern().IsMatch(message))
+            return context.Refuse($"{_name} is not in {options.List("encoding").FirstOrDefault("UTF-8")}.",
+                "Save the file in UTF-8. In Excel, choose CSV UTF-8, or use the workbook itself. If you know that all "
+                    + "of it is in Latin-1 or UTF-16, you can instead write: read_csv('FILE', encoding = 'latin-1'), "
+                    + "or encoding = 'utf-16'.");
+        if (_hasMixedLineEnds || message.Contains(InvalidState, StringComparison.Ordinal))
+            return context.Refuse($"{_name} {MixedLineEnds}", "Save it with one kind, such as LF.");
+        if (message.Contains(OpenQuote, StringComparison.Ordinal))
+            return context.Refuse($"In line {line} of {_name}, a cell begins with a quote, but does not end with one.",
+                "Remove the stray quote, or declare the format in read_csv('FILE', ...). If no cell needs quotes: "
+                    + "quote = ''. For quotes written as \\\": escape = '\\'. For spaces between cells: delim = ' '.");
+        if (CellCountPattern().Match(message) is { Success: true, Groups: [_, var expected, var found] })
+            return DescribeLength($"Line {line}", int.Parse(found.Value, provider: null), int.Parse(expected.Value, provider: null));
+        return QueryFaults.Of(message, context.Source);
+    }
 
-    private static string GetSubtotalLabel(ImmutableArray<string> cells) =>
-        SummaryLabelPattern().Match(cells[0]).Groups["word"].Value;
+    private FaultException DescribeLength(string place, int cells, int columns) => context.Refuse(
+        $"{place} of {_name} has {NumberText.Plural(cells, "cell")}, but the table has {columns}.",
+        $"Correct or delete it. Text that contains '{_separator}' needs double quotes. To leave out all such lines, "
+            + "write read_csv('FILE', ignore_errors = true). For another separator: delim = ';'. For single quotes: "
+            + "quote = ''''. For comments: comment = '#'. For R's row names: skip = 1, header = false, names = "
+            + "['row', ...].");
 
-    private static int CountFilledCells(ImmutableArray<string> cells) => cells.Count(cell => cell.Length > 0);
+    private string Call(int skip, IEnumerable<string> names, string settings, string? dialect = null,
+        Func<string, string>? typeOf = null)
+    {
+        var quote = options.Find("quote") ?? "'\"'";
+        dialect ??= $"delim = {Sql.Text(_separator)}, quote = {quote}, escape = {options.Find("escape") ?? quote}";
+        if (_hasMixedLineEnds && !options.Has("new_line"))
+            dialect += @", new_line = '\n'";
+        // The database's threads would wait for each other's large buffers.
+        if (!options.Has("buffer_size", "max_line_size", "maximum_line_size"))
+            dialect += ", buffer_size = 4194304";
+        var columns = names.Select(name => $"{Sql.Text(name)}: '{typeOf?.Invoke(name) ?? "VARCHAR"}'");
+        return $"read_csv({Sql.Text(path)}, auto_detect = false, header = false, skip = {skip}, {dialect}, "
+            + $"columns = {{{string.Join(", ", columns)}}}, {settings}{options.ToSql(without: TableOptions)})";
+    }
 
-    // Replaces each run of letters by "a" and each run of digits by "0". P17 and P2041 both become "a0".
-    private static string GetShape(string cell) =>
-        LetterOrDigitRunPattern().Replace(cell, run => char.IsDigit(run.Value[0]) ? "0" : "a");
+    [GeneratedRegex("""(?<=^|[\n\t;|, ])"(""|[^"])*"(?=$|[\r\n\t;|,])""")]
+    private static partial Regex QuotedPattern();
+
+    [GeneratedRegex(@"Error on Line: (\d+)")]
+    private static partial Regex LinePattern();
+
+    [GeneratedRegex(@"(?i)not (utf-8|latin-1|utf-16)")]
+    private static partial Regex EncodingPattern();
+
+    [GeneratedRegex(@"Expected Number of Columns: (\d+) Found: (\d+)")]
+    private static partial Regex CellCountPattern();
 }

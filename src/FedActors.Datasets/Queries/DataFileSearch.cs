@@ -25,13 +25,9 @@ internal static partial class DataFileSearch
                 DataFaults.QueryFailed, $"A query has no network access, so it cannot read '{name}'.",
                 source.Where, "Download the file first, then refer to the local copy in the query."));
         var paths = Find(source, name);
-        if (FindByExtension(paths, ".xlsx", ".xls", ".ods") is { } workbook)
+        if (FindByExtension(paths, ".ods", ".dta", ".sav", ".sas7bdat", ".xpt", ".rds", ".rdata") is { } foreign)
             throw new FaultException(new Fault(
-                DataFaults.QueryFailed, $"{Path.GetFileName(workbook)} is a spreadsheet workbook.",
-                source.Where, "Save its table as CSV and use that file."));
-        if (FindByExtension(paths, ".dta", ".sav", ".sas7bdat", ".xpt", ".rds", ".rdata") is { } foreign)
-            throw new FaultException(new Fault(
-                DataFaults.QueryFailed, $"{Path.GetFileName(foreign)} is in a statistics program's own format.",
+                DataFaults.QueryFailed, $"{Path.GetFileName(foreign)} is in another program's own format.",
                 source.Where, "Export its table as CSV or Parquet and use that file."));
         if (paths.FirstOrDefault(file => new FileInfo(file).Length == 0) is { } empty)
             throw new FaultException(new Fault(
@@ -47,6 +43,30 @@ internal static partial class DataFileSearch
                     source.Where, "Delete the copy."));
         }
         return paths;
+    }
+
+    public static bool IsFolder(PatientSource source, string name) =>
+        source.Folders.Any(folder => Directory.Exists(Path.Combine(folder, name)));
+
+    /// <summary>The tables in a folder. Hidden files, documents, scripts and the results of runs are not tables.
+    /// </summary>
+    /// <exception cref="FaultException">FA-2050: the folder is a Delta Lake table.</exception>
+    public static string[] ListTables(string folder)
+    {
+        if (Directory.Exists(Path.Combine(folder, "_delta_log")))
+            throw new FaultException(new Fault(DataFaults.QueryFailed,
+                "The folder is a Delta Lake table, so its files can include deleted rows.", folder,
+                "Export the table as plain Parquet files."));
+        var recursive = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false };
+        var allFiles = Directory.GetFiles(folder, "*", recursive);
+        var resultFolders = allFiles.Where(file => Path.GetFileName(file) == "rounds.jsonl")
+            .Select(file => Path.GetDirectoryName(file)!).Where(result => Path.GetRelativePath(folder, result) != ".")
+            .Select(result => result + Path.DirectorySeparatorChar).ToList();
+        var files = allFiles.Where(file => !NonTableFilePattern().IsMatch(Path.GetRelativePath(folder, file)))
+            .Where(file => !resultFolders.Exists(result => file.StartsWith(result, StringComparison.Ordinal)))
+            .Order(StringComparer.Ordinal).ToLookup(FileReaders.HasCells);
+        // A file with an unknown extension counts as CSV, unless it lies beside JSON or Parquet files.
+        return [.. files[!files.Contains(false) || files[true].Any(CellExtensionPattern().IsMatch)]];
     }
 
     /// <exception cref="FaultException">A file for which the source states a SHA-256 is missing, or differs.
@@ -71,7 +91,7 @@ internal static partial class DataFileSearch
             var path = Path.GetFullPath(Path.Combine(folder, name));
             if (File.Exists(path))
                 return [path];
-            var found = ExpandGlob(path).ToList();
+            List<string> found = [.. Directory.Exists(path) ? ListTables(path) : ExpandGlob(path)];
             if (found.Count > 0)
                 return [.. found.Order(StringComparer.Ordinal)];
         }
@@ -116,6 +136,13 @@ internal static partial class DataFileSearch
         using var stream = File.OpenRead(file);
         return new Digest(SHA256.HashData(stream));
     }
+
+    // README, job.conf, export.py, Spark's _SUCCESS and _temporary, and Excel's lock file ~$patients.xlsx.
+    [GeneratedRegex(@"(?i)(^|[/\\])((readme|licen[cs]e)\b|_|~\$)|\.(conf|md|html|pdf|docx|log|sh|py|r|sql|ipynb)$")]
+    private static partial Regex NonTableFilePattern();
+
+    [GeneratedRegex(@"(?i)\.(csv|tsv|xlsx?)(\.\w+)?$")]
+    private static partial Regex CellExtensionPattern();
 
     // What browsers and file managers add to the name of a copy: "labs (1).csv", "labs - Copy.csv".
     [GeneratedRegex(@"(?i)( ?\(\d+\)| (- )?(copy|kopie|copie|copia)( \(?\d+\)?)?)(?=(\.\w+)+$)")]

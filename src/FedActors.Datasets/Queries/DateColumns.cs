@@ -1,135 +1,144 @@
-//  Dates in CSV and JSON files
-//      DuckDB guesses the format of dates. It reads 02/01/2018 as a day in January, unless another value has a second
-//      number above 12.
-//  Rule:     only ISO dates need no declared format. A query that uses another date or timestamp is refused, also if
-//            the guess would be right. A column that only a * passes on is not used: no job can read a date.
+//  Dates that a file writes as text
+//      Dates are read in the order that the query declares, or else in the only order that fits. A value such as
+//      31/01/2024 proves the order for its own file, but not for another hospital's.
+//  Refused:  dates that the query uses, if both orders fit or a year has two digits; a two-digit year that would lie in
+//            the future; and times with offsets, unless the source has a time zone.
 
-using System.Data.Common;
 using System.Text.RegularExpressions;
 using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
+using static FedActors.Tables.Patients.DateFormats;
 
 namespace FedActors.Datasets.Queries;
 
-/// <summary>Refuses dates whose format the database has guessed.</summary>
-/// <param name="where">The query, for faults.</param>
-internal sealed partial class DateColumns(DbConnection connection, ColumnUses uses, string where)
+/// <summary>Converts the dates of one text field.</summary>
+internal sealed class DateColumns(QueryContext context, TextField field)
 {
-    /// <param name="reader">read_csv or read_json.</param>
-    /// <param name="arguments">The files and all options of the call.</param>
-    /// <param name="givenOptions">The names of the options that the query gives.</param>
-    /// <param name="files">The names of the files, for faults.</param>
-    /// <exception cref="FaultException">FA-2050: the query uses a date that is neither ISO nor declared.</exception>
-    public void Check(string reader, string arguments, IReadOnlySet<string> givenOptions, string files)
+    private const int MaxShapes = 1000;
+
+    private readonly List<string> _declared = field.Reference.Options!.DateFormats;
+    private readonly ColumnUses _uses = context.Uses;
+
+    // A column that only a * passes on is not used, because no job can read a date.
+    private readonly bool _isUsed = field.IsUsed(context.Uses);
+
+    /// <summary>Checks the formats with which the query itself parses the field.</summary>
+    public void CheckParsedYears() => CheckCentury(_uses.ListParseFormats(field.Name));
+
+    /// <summary>Explains the values that are not dates, should the query fail.</summary>
+    public void Suspect(string value)
     {
-        // With declared columns, read_json guesses nothing.
-        if (!uses.UsesAnyColumn || reader == "read_json" && givenOptions.Contains("columns"))
+        if (_uses.IsUsedAsDate(field.Name))
+            context.Suspects.Add(() =>
+                Describe((field with { Value = value }).ListExamples(context, "try_cast(word AS TIMESTAMP) IS NULL")));
+    }
+
+    /// <summary>The SQL of the field as dates. If the query or some values need text, the dates become ISO text instead.
+    /// Null if the field stays as it is.</summary>
+    /// <exception cref="FaultException">The query uses the dates, and they have two readings.</exception>
+    public string? Convert()
+    {
+        var name = field.Name;
+        var needsText = field.IsDeclared || _uses.IsGivenToTextFunction(name) || _uses.IsComparedWithWord(name);
+        var converted = _uses.ListParseFormats(name).Count > 0 || needsText && !_uses.IsCastToTime(name)
+            ? null
+            : Convert(ListShapes(), needsText);
+        if (converted is null)
+            Suspect(field.Value);
+        return converted;
+    }
+
+    private string? Convert(List<string> examples, bool needsText)
+    {
+        var dates = examples.FindAll(IsDate);
+        var dropsPartialDates = _uses.IsTried(field.Name) && !_uses.InspectsText(field.Name);
+        if (dropsPartialDates && dates.Count > 0 && examples.Exists(ValueAdvice.IsPartialDate))
+            return Refuse(examples.FindAll(ValueAdvice.IsPartialDate));
+        if (dates.Exists(HasShortYear) && !_declared.Exists(HasShortYearFormat))
+            return Refuse(dates.FindAll(HasShortYear));
+        if (dates.Count == 0 && _declared.Count == 0)
+            return null;
+        var hasOffsets = dates.Exists(HasOffset);
+        if (hasOffsets && _isUsed)
+            TimeZones.Require(context.Source, $"'{field.Name}' has times with an offset from UTC");
+
+        var markers = examples.Where(ColumnChecks.IsMissingAmongNumbers).Append("").Select(Sql.Text);
+        var dayFirst = ListFormats(dates, FindDeclaredOrder() ?? DayFirst);
+        var monthFirst = ListFormats(dates, FindDeclaredOrder() ?? MonthFirst);
+        // For each file: whether a value fits only the first order, only the second, both with two results, or neither.
+        var files = context.ListRows($"""
+            SELECT count_if(a NOTNULL AND b ISNULL) > 0, count_if(a ISNULL AND b NOTNULL) > 0, count(*) FILTER (a <> b) > 0,
+                   count(*) FILTER (coalesce(a, b) ISNULL AND word NOT IN ({string.Join(", ", markers)})) > 0
+            FROM (SELECT {TextField.FileColumn}, trim({field.Value}) AS word,
+                         {Parse(dayFirst)} AS a, {Parse(monthFirst)} AS b FROM {field.Table})
+            GROUP BY {TextField.FileColumn}
+            """).ConvertAll(file => Array.ConvertAll(file, bool.Parse));
+        var isMonthFirst = files.Exists(file => file[1]);
+        if (isMonthFirst && files.Exists(file => file[0]) || files.Exists(file => file is [false, false, true, _]))
+            return Refuse(dates);
+
+        var formats = isMonthFirst ? monthFirst : dayFirst;
+        if (_isUsed)
+            CheckCentury(formats);
+        var type = examples.Exists(example => example.Contains(':', StringComparison.Ordinal)) ? "TIMESTAMP" : "DATE";
+        var value = $"CAST({Parse(formats)} AS {(hasOffsets ? "TIMESTAMPTZ" : type)})";
+        if (!needsText && !files.Exists(file => file[3]))
+            return value;
+        var text = $"coalesce({value}::VARCHAR, {field.Value})";
+        Suspect(text);
+        return text;
+    }
+
+    private string? Refuse(List<string> values) => _isUsed ? throw new FaultException(Describe(values)) : null;
+
+    private Fault Describe(List<string> values) =>
+        context.Describe(field, ValueAdvice.Choose(field.Name, values, field.Reference.Reader))
+            with { Number = DataFaults.QueryFailed };
+
+    // One value of each shape, and each short word, which may be a marker.
+    private List<string> ListShapes() => context.ListValues($$"""
+        SELECT min(word) FROM (SELECT trim({{field.Value}}) AS word FROM {{field.Table}}) WHERE word <> ''
+        GROUP BY translate(word, '123456789', '000000000')
+        ORDER BY count(*) DESC, 1 LIMIT {{MaxShapes}}
+        """);
+
+    private string? FindDeclaredOrder() => _declared.Select(format => format.Replace("-", "", StringComparison.Ordinal) switch
+    {
+        ['%', 'd', ..] => DayFirst,
+        ['%', 'm', ..] => MonthFirst,
+        ['%', 'y', ..] => YearFirst,
+        _ => null,
+    }).FirstOrDefault(order => order is not null);
+
+    // %Y would read 24 as the year 24, so the formats with %y come first.
+    private List<string> ListFormats(List<string> dates, string order) =>
+        [.. _declared.Union(dates.Select(date => GetFormat(date, order))).OrderByDescending(HasShortYearFormat)];
+
+    // strptime knows neither Z nor more than six decimals.
+    private string Parse(List<string> formats)
+    {
+        var text = $"trim({field.Value})";
+        if (formats.Exists(format => format.Contains("%z", StringComparison.Ordinal)))
+            text = $"regexp_replace({text}, '(Z|UTC)$', '+00:00')";
+        if (formats.Exists(format => format.Contains("%f", StringComparison.Ordinal)))
+            text = $@"regexp_replace({text}, '(\.\d{{6}})\d+', '\1')";
+        return $"try_strptime({text}, [{string.Join(", ", formats.Select(Sql.Text))}])";
+    }
+
+    // The database reads the years 00 to 68 as 2000 to 2068.
+    private void CheckCentury(List<string> formats)
+    {
+        // For the name born, this matches: born - INTERVAL 100 YEARS, also after strptime(born, '...').
+        var correction = $@"(?i)(?<!\w){Regex.Escape(field.Name)}""?(\s*,\s*'[^']*'\s*\))?(::\w+)?\s*-\s*INTERVAL\s*'?100";
+        if (!formats.Exists(HasShortYearFormat)
+            || Regex.IsMatch(context.Source.Query, correction, RegexOptions.CultureInvariant))
             return;
-        foreach (var (name, type) in SqlStatements.TryGetColumnTypes(connection, $"FROM {reader}({arguments})"))
-        {
-            if (type == "VARCHAR" && uses.IsCastToTime(name))
-                CheckCast(name, $"SELECT {Sql.Name(name)} AS spelling FROM {reader}({arguments})", files);
-            foreach (Match date in DateFieldPattern().Matches($"{Sql.Name(name)} {type}"))
-            {
-                var field = date.Groups["name"].Value.Replace("\"\"", "\"", StringComparison.Ordinal);
-                var kind = date.Groups["kind"].Value == "DATE" ? "date" : "timestamp";
-                if (givenOptions.Overlaps([$"{kind}format", $"{kind}_format"]) || !uses.IsUsed(field))
-                    continue;
-                var rawTextQuery = reader == "read_csv"
-                    ? BuildCsvTextQuery(name, arguments, givenOptions)
-                    : BuildJsonTextQuery(name, field, arguments);
-                if (FindNonIsoDate(rawTextQuery) is { } value)
-                    throw new FaultException(
-                        CreateFormatFault(field, files, $"{reader}('FILE', {kind}format =", value));
-            }
-        }
+        var future = context.ListValues($"SELECT max(day) FROM (SELECT {Parse(formats.FindAll(HasShortYearFormat))}::DATE AS day "
+            + $"FROM {field.Table}) WHERE day > current_date");
+        if (future.Count > 0)
+            throw new FaultException(Describe(future));
     }
 
-    /// <summary>Returns the strptime formats that could fit a date or timestamp. They contain none of the value's
-    /// digits, so a message may show them.</summary>
-    internal static IReadOnlyList<string> ListFormats(string value)
-    {
-        var date = DatePrefixPattern().Match(value);
-        if (!date.Success)
-            return ["FORMAT"];
-        var separator = date.Groups["mark"].Value;
-        var time = ToTimeFormat(value[date.Length..]);
-        string[] orders = ["%d %m %y", "%m %d %y", "%y %m %d"];
-        if (date.Groups["first"].Length == 4)
-            orders = ["%Y %m %d"];
-        else if (date.Groups["last"].Length == 4)
-            orders = ["%d %m %Y", "%m %d %Y"];
-        return [.. orders.Select(order => order.Replace(" ", separator, StringComparison.Ordinal) + time)];
-    }
-
-    // A cast reads 31-12-24 as a day of the year 31.
-    private void CheckCast(string column, string rawTextQuery, string files)
-    {
-        var dates = $@"FROM ({rawTextQuery}) WHERE regexp_matches(spelling, '\d[-/. ]\d+[-/. ]\d')";
-        if (FindNonIsoDate(dates) is { } value)
-            throw new FaultException(CreateFormatFault(column, files, $"try_strptime({Sql.Name(column)},", value));
-    }
-
-    private static string ToTimeFormat(string time)
-    {
-        var hasAmPm = AmPmPattern().IsMatch(time);
-        var specifiers = new Queue<string>([hasAmPm ? "%I" : "%H", "%M", "%S", "%f"]);
-        return DigitsPattern()
-            .Replace(AmPmPattern().Replace(time, "%p"), _ => specifiers.TryDequeue(out var part) ? part : "");
-    }
-
-    // Builds a query for the column's raw text. Declared date types are replaced by VARCHAR, because they would
-    // override all_varchar, and their format would still be guessed.
-    private static string BuildCsvTextQuery(string column, string arguments, IReadOnlySet<string> givenOptions)
-    {
-        var asText = TypesOptionPattern()
-            .Replace(arguments, types => DateTypePattern().Replace(types.Value, "'VARCHAR'"));
-        var option = givenOptions.Overlaps(["all_varchar", "columns"]) ? "" : ", all_varchar = true";
-        return $"SELECT {Sql.Name(column)}::VARCHAR AS spelling FROM read_csv({asText}{option})";
-    }
-
-    // Builds a query for the field's raw text. The field can be nested at any depth, and can hold a list.
-    private static string BuildJsonTextQuery(string column, string field, string arguments)
-    {
-        var pattern = Sql.Text($"\"{Regex.Escape(field)}\":\\[?\"([^\"]*)\"");
-        return $"SELECT unnest(regexp_extract_all(json_object({Sql.Text(column)}, {Sql.Name(column)})::VARCHAR, "
-            + $"{pattern}, 1)) AS spelling FROM read_json({arguments}, columns = {{{Sql.Text(column)}: 'JSON'}})";
-    }
-
-    private string? FindNonIsoDate(string rawTextQuery) => SqlStatements.Run(connection, $$"""
-        SELECT trim(spelling) FROM ({{rawTextQuery}})
-        WHERE regexp_matches(spelling, '^\s*\d') AND NOT regexp_matches(spelling, '^\s*\d{4}-\d\d?-\d') LIMIT 1
-        """) as string;
-
-    private Fault CreateFormatFault(string column, string files, string call, string value)
-    {
-        var calls = ListFormats(value).Select(format => $"{call} {Sql.Text(format)})");
-        return new Fault(DataFaults.QueryFailed,
-            $"The dates of '{column}' in {files} are not ISO dates such as 2024-12-31, and the query declares no "
-                + "format. The database would guess the order of day and month.",
-            where, $"Declare the format, where %d is the day and %m the month: {string.Join(", or ", calls)}.");
-    }
-
-    // A date field in a column's type description, also inside a struct: "born on" DATE, or seen TIMESTAMP.
-    [GeneratedRegex("""("(?<name>([^"]|"")+)"|(?<name>\w+)) (?<kind>DATE|TIMESTAMP)""")]
-    private static partial Regex DateFieldPattern();
-
-    // The three numbers at the start of a date: 31/12/2024, 2024.12.31.
-    [GeneratedRegex(@"^(?<first>\d+)(?<mark>[-/. ])\d+[-/. ](?<last>\d+)")]
-    private static partial Regex DatePrefixPattern();
-
-    [GeneratedRegex(@"(?i)[AP]M")]
-    private static partial Regex AmPmPattern();
-
-    [GeneratedRegex(@"\d+")]
-    private static partial Regex DigitsPattern();
-
-    // An option that declares column types: types = {'born': 'DATE'}, or dtypes = ['DATE'].
-    [GeneratedRegex(@"(?i)\b(d?types|column_types|columns)""?\s*:?=>?\s*(\{[^}]*\}|\[[^\]]*\])")]
-    private static partial Regex TypesOptionPattern();
-
-    // A date type within such an option: the 'DATE' of {'born': 'DATE'}.
-    [GeneratedRegex(@"(?i)(?<=[:\[,]\s*)'?\b(DATE|DATETIME|TIMESTAMP[\w ]*)'?(?=\s*[,}\]])")]
-    private static partial Regex DateTypePattern();
+    private static bool HasShortYearFormat(string format) => format.Contains("%y", StringComparison.Ordinal);
 }

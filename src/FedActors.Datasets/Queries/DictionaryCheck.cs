@@ -8,9 +8,9 @@ using FedActors.Tables.Patients;
 namespace FedActors.Datasets.Queries;
 
 /// <summary>Validates a query's rows against a data dictionary, and converts the columns to their declared types.
-/// Numbers and booleans become numeric, a category gets its declared levels, and declared missing-value codes become
-/// missing. A number within rounding error of a multiple of its step is snapped to that multiple. No other value
-/// changes.</summary>
+/// Numbers and booleans become numeric, a category gets its declared levels in any letter case, and the usual markers
+/// and declared codes become missing. A number within rounding error of a multiple of its step is snapped to that
+/// multiple. No other value changes.</summary>
 /// <param name="source">Is named in faults, and says whether they may quote a value.</param>
 public sealed class DictionaryCheck(Table table, PatientSource source)
 {
@@ -53,11 +53,10 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
     private CheckedColumn CheckNumbers(Column column, DeclaredColumn declared)
     {
-        var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
-        if (column.IsText
-            && FindViolation(column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber)
-            is { } nonNumericFault)
-            return new CheckedColumn(column, nonNumericFault);
+        var isMissing = FindMissingValues(column, declared, ColumnChecks.IsMissingAmongNumbers);
+        if (column.IsText && Enumerable.Range(0, table.Rows).Any(IsNonNumeric))
+            return new CheckedColumn(column,
+                FindViolation(column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber));
         var numbers = column.IsText || !declared.Missing.IsEmpty
             ? ToNumberColumn(column, isMissing, column.Number)
             : column;
@@ -103,20 +102,18 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
         return double.IsNaN(read(plain)) ? [] : [plain];
     }
 
-    private static string AdviseOnNonNumericValues(Column column)
-    {
-        if (ColumnChecks.LooksLikeDates(column))
-            return ColumnChecks.GetDateAdvice(column);
-        if (column.DistinctValues.Any(Column.HasAmbiguousComma))
-            return "Specify what a comma means: read_csv('FILE', decimal_separator = ','), or thousands = ','.";
-        var plain = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
-        return "Make the query return plain numbers, without units or remarks. To take the limit as the value of <5, "
-            + $"write: {Sql.Replacing(column.Name, plain)}.";
-    }
+    // The usual markers need no declaration.
+    private static Func<int, bool> FindMissingValues(
+        Column column, DeclaredColumn declared, Func<string, bool> isMarker) =>
+        MissingCodes.FindMissingValues(column, [.. declared.Missing, .. column.DistinctValues.Where(isMarker)]);
+
+    private static string AdviseOnNonNumericValues(Column column) => ColumnChecks.LooksLikeDates(column)
+        ? ColumnChecks.GetDateAdvice(column)
+        : ValueAdvice.Choose(column.Name, column.DistinctValues).Fix;
 
     private CheckedColumn CheckBooleans(Column column, DeclaredColumn declared)
     {
-        var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
+        var isMissing = FindMissingValues(column, declared, ColumnChecks.IsMissingMark);
         double[] booleans = [.. column.DistinctValues.Select(Table.ParseBoolean)];
         Func<int, double> read = column.IsText ? row => booleans[column.Code(row)] : column.Number;
         var condition = $"{Sql.Name(column.Name)} = VALUE";
@@ -130,7 +127,11 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
     private CheckedColumn CheckCategory(Column column, DeclaredColumn declared)
     {
-        var isMissing = MissingCodes.FindMissingValues(column, declared.Missing);
+        var byFoldedCase = declared.Values.Index().GroupBy(value => LetterCase.Fold(value.Item))
+            .ToDictionary(same => same.Key, same => same.Count() == 1 ? same.Single().Index : Undeclared);
+        var missingWords = declared.Missing.Select(LetterCase.Fold).ToHashSet();
+        var isMissing = FindMissingValues(column, declared, word => !byFoldedCase.ContainsKey(LetterCase.Fold(word))
+            && (ColumnChecks.IsMissingMark(word) || missingWords.Contains(LetterCase.Fold(word))));
         // The database reads the codes 1 and 2 as numbers, and a column with only F as false.
         Func<string, double> read = column.HadBooleans ? ReadTruth : MissingCodes.ReadCode;
         var byNumber = declared.Values.Index().GroupBy(value => read(value.Item))
@@ -147,7 +148,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
 
         int GetCodeOfString(string text) => declared.Values.IndexOf(text) is >= 0 and var index
             ? index
-            : byNumber.GetValueOrDefault(MissingCodes.ReadCode(text), Undeclared);
+            : byFoldedCase.GetValueOrDefault(
+                LetterCase.Fold(text), byNumber.GetValueOrDefault(MissingCodes.ReadCode(text), Undeclared));
 
         int GetCodeOfRow(int row)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.RegularExpressions;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
@@ -7,77 +8,75 @@ namespace FedActors.Datasets.Queries;
 
 /// <summary>
 /// The text of a SQL query, with the places where it reads files. The query must be rewritten before DuckDB sees it:
-/// relative names and wildcards become full paths, and the readers get further options.
+/// relative names and wildcards become full paths, and checked tables take the place of the readers.
 /// </summary>
 internal sealed partial class FileQuery
 {
     private readonly PatientSource _source;
     private readonly string _sql;                                               // with spaces in place of comments
-    private readonly OrderedDictionary<int, FileReference> _references = [];    // by position in the query
 
     /// <exception cref="FaultException">A file is missing, or cannot be used.</exception>
     public FileQuery(PatientSource source)
     {
         _source = source;
         _sql = SqlLiterals.MaskComments(source.Query);
-        foreach (Match token in SqlLiterals.Token().Matches(source.Query))
-        {
-            if (Resolve(token) is { } reference)
-                _references.Add(token.Index, reference);
-        }
+        References = [.. SqlLiterals.Token().Matches(source.Query).Select(Resolve).OfType<FileReference>()];
     }
 
-    public IEnumerable<FileReference> References => _references.Values;
+    /// <summary>In the order of the query.</summary>
+    public ImmutableArray<FileReference> References { get; }
 
-    /// <inheritdoc cref="Table.Notes"/>
-    public List<string> Notes { get; } = [];
-
-    /// <summary>The query with the full paths of its files.</summary>
-    /// <param name="chooseOptions">Returns further arguments for the reader of a reference.</param>
-    public string Rewrite(Func<FileReference, string> chooseOptions) =>
-        SqlLiterals.Token().Replace(_source.Query, token => _references.TryGetValue(token.Index, out var reference)
-            ? reference.ToSql(chooseOptions(reference))
-            : token.Value);
+    /// <summary>The query with the full paths of its files. Its lines keep their numbers.</summary>
+    /// <param name="findTable">Gives the table of a reference, or null to leave the files to DuckDB.</param>
+    public string Rewrite(Func<FileReference, ReaderOptions, string?> findTable)
+    {
+        var rewritten = new StringBuilder();
+        var end = Index.Start;
+        foreach (var reference in References)
+        {
+            var table = reference.Options is { } options
+                ? findTable(reference, options) ?? $"{reference.Reader}({reference.Files}{options.ToSql()})"
+                : reference.Files;
+            rewritten.Append(_source.Query[end..reference.Place.Start]).Append(table).Append(reference.Alias)
+                .Append('\n', _sql[reference.Place].Count('\n'));
+            end = reference.Place.End;
+        }
+        return rewritten.Append(_source.Query[end..]).ToString();
+    }
 
     // Null if the token does not name files. A literal can also be a code that looks like a file name: 'E11.5'.
     private FileReference? Resolve(Match token)
     {
-        var names = token.Groups["file"].Captures;
-        if (names.Count == 0)
-            return null;
         var precedingSql = _sql[..token.Index];
+        var names = token.Groups["file"].Captures.Select(Unescape).ToList();
+        var mayBeFolder = names.Count == 0 && token.Value is ['\'', _, .., '\''];
+        if (names.Count == 0 && !mayBeFolder)
+            return null;
         var call = ReaderCallPattern().Match(precedingSql);
-        var isBareName = !call.Success;
-        if (isBareName && !TablePositionPattern().IsMatch(precedingSql))
+        if (!call.Success && !TablePositionPattern().IsMatch(precedingSql))
+            return null;
+        var end = token.Index + token.Length;
+        var rest = RemainingArgumentsPattern().Match(SqlLiterals.MaskLiterals(_sql), end);
+        var isWholeArgument = call.Value.TrimEnd().EndsWith('(') && rest.Success;
+        if (mayBeFolder)
+            names.Add(Unescape(token)[1..^1]);
+        if (mayBeFolder && (call.Success && !isWholeArgument || !DataFileSearch.IsFolder(_source, names[0])))
             return null;
 
-        var unescaped = names.Select(name => name.Value.Replace("''", "'", StringComparison.Ordinal));
-        ImmutableArray<string> paths = [.. unescaped.SelectMany(name => DataFileSearch.FindUsable(_source, name))];
-        var reader = isBareName ? FileReaders.Choose(names[0].Value) : FileReaders.Normalize(call.Groups[1].Value);
-
-        string? userOptions = null;
-        if (reader != FileReaders.Csv || paths.All(FileReaders.IsCsv))
-            userOptions = isBareName ? "" : ReadUserOptions(call, token);
-
-        var arguments = paths.Length == 1 ? Sql.Text(paths[0]) : $"[{string.Join(", ", paths.Select(Sql.Text))}]";
-        if (reader == FileReaders.Csv && userOptions is not null)
+        ImmutableArray<string> paths = [.. names.SelectMany(name => DataFileSearch.FindUsable(_source, name))];
+        if (!call.Success)
         {
-            var dialect = new CsvDialect(userOptions, SqlLiterals.ListOptionNames(userOptions));
-            arguments += new CsvOptions(_source, dialect, Notes).BuildOptions(paths);
+            var alias = MissingAliasPattern().IsMatch(_sql, end) ? $" AS {Sql.Name(ChooseAlias(names[0]))}" : "";
+            return new FileReference(token.Index..end, paths, FileReaders.Choose(paths[0]), new(""), alias);
         }
-
-        var needsAlias = MissingAliasPattern().IsMatch(_sql, token.Index + token.Length);
-        var alias = needsAlias ? $" AS {Sql.Name(ChooseAlias(names[0].Value))}" : "";
-        return new FileReference(paths, isBareName, reader, arguments, userOptions, alias);
+        var reader = FileReaders.Normalize(call.Groups[1].Value);
+        if (!isWholeArgument)
+            return new FileReference(token.Index..end, paths, reader, Options: null, Alias: "");
+        var options = new ReaderOptions(_sql.Substring(rest.Index, rest.Length));
+        return new FileReference(call.Index..(end + rest.Length + 1), paths, reader, options, Alias: "");
     }
 
-    // The arguments after the files. Null unless the files are the whole first argument of the call.
-    private string? ReadUserOptions(Match call, Match files)
-    {
-        var isWholeArgument = call.Value.TrimEnd().EndsWith('(');
-        var rest = RemainingArgumentsPattern().Match(SqlLiterals.MaskLiterals(_sql), files.Index + files.Length);
-        return isWholeArgument && rest.Success ? _sql.Substring(rest.Index, rest.Length) : null;
-    }
+    private static string Unescape(Capture literal) => literal.Value.Replace("''", "'", StringComparison.Ordinal);
 
     // The alias of labs.csv is "labs". Another file or table can have the same short name. The file then gets this name
     // only if the query uses it, as in labs.crp.
@@ -92,12 +91,12 @@ internal sealed partial class FileQuery
         // Matches labs.crp, labs['crp'] or to_json(labs).
         var isUsedAsTable = Regex.IsMatch(code, namePattern + @"""?\s*[.\[)]", RegexOptions.CultureInvariant);
         var allFiles = SqlLiterals.Token().Matches(_sql).SelectMany(token => token.Groups["file"].Captures);
-        var isUnique = allFiles.Count(other => SqlSyntaxTree.Same(GetShortName(other.Value), name)) == 1;
+        var isUnique = allFiles.Count(other => SqlSyntaxTree.Same(GetShortName(other.Value), name)) <= 1;
         var isFree = isUnique && !isMentioned;
         return isFree || isUsedAsTable ? name : file;
     }
 
-    private static string GetShortName(string path) => Path.GetFileName(path).Split('.')[0];
+    private static string GetShortName(string path) => Path.GetFileName(path.TrimEnd('/')).Split('.')[0];
 
     // SQL that ends where a table must follow: after JOIN, PIVOT or FROM, or after a comma in the list of FROM.
     [GeneratedRegex(@"\b(JOIN|(UN)?PIVOT|(?<!\b(IS|NOT)\s+DISTINCT\s+)FROM"

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Queries;
@@ -8,29 +7,19 @@ namespace FedActors.Datasets.Queries;
 /// One place where a query reads files: a bare name, as in <c>FROM 'labs.csv'</c>, or the first argument of a table
 /// function, as in <c>read_csv('labs.csv', delim = ';')</c>.
 /// </summary>
+/// <param name="Place">The part of the query that stands for the table, or only for the files if there are no
+/// <paramref name="Options"/>.</param>
 /// <param name="Reader">The table function that reads the files. See <see cref="FileReaders.Normalize"/>.</param>
-/// <param name="Arguments">The full paths as SQL, and the CSV options that FedActors adds.</param>
-/// <param name="UserOptions">The further arguments that the query passes. Null if FedActors cannot add options.</param>
-/// <param name="Alias">DuckDB calls the table of labs.csv "labs". This AS clause keeps that name when a function call
-/// replaces the bare name. Empty if the query has its own alias.</param>
+/// <param name="Options">Null unless the files are the whole first argument.</param>
+/// <param name="Alias">DuckDB calls the table of labs.csv "labs". This AS clause keeps that name. Empty if the query
+/// has its own alias, or calls a function.</param>
 internal sealed record FileReference(
-    ImmutableArray<string> Paths, bool IsBareName, string Reader, string Arguments, string? UserOptions, string Alias)
+    Range Place, ImmutableArray<string> Paths, string Reader, ReaderOptions? Options, string Alias)
 {
-    /// <summary>Whether DuckDB infers column types from values. Parquet has fixed types, and a query can read a whole
-    /// CSV file as text.</summary>
-    public bool GuessesTypes => Paths.Any(path => FileReaders.Choose(path) != FileReaders.Parquet)
-        && !Regex.IsMatch(UserOptions ?? "", @"(?i)\ball_varchar\s*:?=\s*true", RegexOptions.CultureInvariant);
+    /// <summary>Whether column types follow from values. Parquet has fixed types, and a query can read a whole CSV file
+    /// as text.</summary>
+    public bool GuessesTypes => Reader != FileReaders.Parquet && Options?.IsOn("all_varchar") != true;
 
-    /// <summary>The SQL that replaces the file names in the query.</summary>
-    /// <param name="options">Further arguments for the reader, each after a comma.</param>
-    public string ToSql(string options)
-    {
-        var arguments = Arguments + options;
-        if (!IsBareName)
-            return arguments;
-        var isSinglePath = arguments == Sql.Text(Paths[0]);
-        if (isSinglePath && FileReaders.HasKnownExtension(Paths[0]))
-            return arguments;
-        return $"{Reader}({arguments}){Alias}";
-    }
+    /// <summary>The full paths as SQL.</summary>
+    public string Files => Paths is [var path] ? Sql.Text(path) : $"[{string.Join(", ", Paths.Select(Sql.Text))}]";
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Data.Common;
+using FedActors.Protocol.Faults;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Queries;
@@ -14,4 +15,8 @@ internal sealed record OpenQuery(DbConnection Connection, string Text, bool Gues
 
     /// <inheritdoc cref="Table.Notes"/>
     public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>Each looks for values that would explain why the query has failed, and returns null if there are none.
+    /// </summary>
+    public IReadOnlyList<Func<Fault?>> Suspects { get; init; } = [];
 }

@@ -19,7 +19,10 @@ public sealed record PatientSource(string Query, string Where)
     /// <summary>The setting behind <see cref="HasOneRowPerPatient"/>.</summary>
     public const string OneRowPerPatientKey = "one-row-per-patient";
 
-    /// <summary>Reads files: CSV, Parquet and JSON.</summary>
+    /// <summary>The setting behind <see cref="TimeZone"/>.</summary>
+    public const string TimeZoneKey = "time-zone";
+
+    /// <summary>Reads files: CSV, Excel, Parquet and JSON.</summary>
     public const string Files = "duckdb";
 
     /// <summary><see cref="Files"/>, <c>postgresql</c>, or the .NET type of a driver's <c>DbProviderFactory</c>.
@@ -42,6 +45,10 @@ public sealed record PatientSource(string Query, string Where)
 
     /// <summary>Whether the source declares that each row is a different person.</summary>
     public bool HasOneRowPerPatient { get; init; }
+
+    /// <summary>The IANA name of the zone in which the query sees times with offsets; null if none is declared.
+    /// </summary>
+    public string? TimeZone { get; init; }
 
     /// <summary>Whether a fault may repeat the database's message, which can quote a patient's row. True on a person's
     /// screen, false in the log of a node.</summary>

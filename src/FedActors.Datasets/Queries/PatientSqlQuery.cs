@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using DuckDB.NET.Data;
+using FedActors.Core.Dictionaries;
 using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
@@ -21,14 +22,26 @@ public static partial class PatientSqlQuery
     [GeneratedRegex(@"(?i)\ball_varchar\b|\bCOLUMNS\s*\(|\b(d?types|column_types)\s*:?=\s*\[")]
     private static partial Regex BulkTextPattern();
 
+    // DuckDB's messages about values of the wrong type.
+    [GeneratedRegex(@"^(Conversion Error|Binder Error.*\b(VARCHAR|BIGINT|INTEGER|DOUBLE)\b)")]
+    private static partial Regex TypeErrorPattern();
+
     /// <param name="isIdentifier">Whether a column holds identifiers of patients or sites.</param>
     /// <exception cref="FaultException">FA-20nn: the query or one of its files cannot be used.</exception>
     public static Table Read(
         PatientSource source, Func<string, bool> isIdentifier, CancellationToken cancellationToken = default) =>
-        Read(source, isIdentifier, isCopied: null, (_, query) => query, cancellationToken);
+        Read(source, isIdentifier, isCopied: _ => false, (_, query) => query, cancellationToken);
+
+    /// <summary>Reads the patients of a dictionary. A category that declares NA as a value keeps it.</summary>
+    /// <inheritdoc cref="Read(PatientSource, Func{string, bool}, CancellationToken)" path="/exception"/>
+    public static Table Read(
+        PatientSource source, DataDictionary dictionary, CancellationToken cancellationToken = default) =>
+        Read(source, PatientRoles.IsName,
+            isCopied: name => dictionary.Find(name)?.Values.Any(ColumnChecks.IsMissingAmongNumbers) == true,
+            (_, query) => query, cancellationToken);
 
     private static Table Read(
-        PatientSource source, Func<string, bool> isIdentifier, Func<string, bool>? isCopied,
+        PatientSource source, Func<string, bool> isIdentifier, Func<string, bool> isCopied,
         Func<DbConnection, string, string> rewriteQuery, CancellationToken cancellationToken)
     {
         if (source.Frame is { } frame)
@@ -59,7 +72,7 @@ public static partial class PatientSqlQuery
         Table Run()
         {
             var query = source.Database == PatientSource.Files
-                ? QueryFiles.Open(source, isCopied)
+                ? QueryFiles.Open(source, isCopied, timeoutToken)
                 : QueryServer.Open(source);
             using var connection = query.Connection;
             using var command = connection.CreateCommand();
@@ -68,21 +81,40 @@ public static partial class PatientSqlQuery
             // Servers stop after 30 s, unless they are told otherwise. The driver for files knows only Cancel().
             command.CommandTimeout = (int)Math.Ceiling(source.TimeLimit.TotalSeconds);
             using var interrupter = new QueryInterrupter(command, timeoutToken);
-            command.CommandText =
-                rewriteQuery(connection, QueryServer.ValidateAndRewrite(command, query.Text, source, isIdentifier));
-            var table = QueryReader.Read(command, isIdentifier, source, timeoutToken);
-            if (query.ReadsCsv)
-                table = table with { Columns = [.. table.Columns.Select(column => Unescape(column, isIdentifier))] };
-            if (source.KeepsPatientsApart)
-                QueryRules.Check(table, source, query.GuessesTypes);
-            else if (query.GuessesTypes)
-                table = table.WithTexts(
-                    column => !MayMakeText(source.Query, column.Name), column => column.AsInferredText());
-            return table.Columns.IsEmpty || table.Rows == 0
-                ? throw new FaultException(new Fault(AnalysisFaults.EmptyHospital, "The query returns no rows.",
-                    source.Where, "Check its conditions and its files. 'fedactors data describe FILE' shows a file."))
-                : table with { Notes = query.Notes };
+            try
+            {
+                command.CommandText =
+                    rewriteQuery(connection, QueryServer.ValidateAndRewrite(command, query.Text, source, isIdentifier));
+                var table = QueryReader.Read(command, isIdentifier, source, timeoutToken);
+                return Complete(table, query, source, isIdentifier);
+            }
+            catch (DbException e) when (TypeErrorPattern().IsMatch(e.Message))
+            {
+                var fault = query.Suspects.Select(find => find()).FirstOrDefault(found => found is not null);
+                throw fault is null ? QueryFaults.Of(e, source) : new FaultException(fault with
+                {
+                    What = $"{fault.What} {QueryFaults.Of(e, source).Faults[0].What.Split('\n')[0]}",
+                });
+            }
         }
+    }
+
+    private static Table Complete(Table table, OpenQuery query, PatientSource source, Func<string, bool> isIdentifier)
+    {
+        if (table.Columns.IsEmpty || table.Rows == 0)
+            throw new FaultException(new Fault(AnalysisFaults.EmptyHospital,
+                string.Join(' ', query.Notes.Prepend("The query returns no rows.")), source.Where,
+                "Check its conditions and its files. 'fedactors data describe FILE' shows a file."));
+        if (query.ReadsCsv)
+            table = table with { Columns = [.. table.Columns.Select(column => Unescape(column, isIdentifier))] };
+        var hospitals = table.Find(PatientRoles.Hospital);
+        table = table.WithTexts(column => column == hospitals, column => LetterCase.Unify(column, table.Rows));
+        if (source.KeepsPatientsApart)
+            QueryRules.Check(table, source, query.GuessesTypes);
+        else if (query.GuessesTypes)
+            table = table.WithTexts(
+                column => !MayMakeText(source.Query, column.Name), column => column.AsInferredText());
+        return table with { Notes = query.Notes };
     }
 
     // Undoes the escape of our own CSV files. An ID keeps its spelling, which the opt-out list must match.
@@ -109,7 +141,7 @@ public static partial class PatientSqlQuery
         PatientSource source, Func<string, bool>? isCopied = null, CancellationToken cancellationToken = default)
     {
         var convertedTypes = new Dictionary<string, string>();
-        return (Read(source, _ => false, isCopied, WithCasts, cancellationToken), convertedTypes);
+        return (Read(source, _ => false, isCopied ?? (_ => false), WithCasts, cancellationToken), convertedTypes);
 
         string WithCasts(DbConnection connection, string query)
         {
@@ -124,10 +156,7 @@ public static partial class PatientSqlQuery
         }
     }
 
-    /// <summary>Whether a query reads this file with read_csv.</summary>
-    public static bool IsCsv(string file) => FileReaders.IsCsv(file);
-
-    /// <summary>The function with which a query reads this file: read_csv, read_json or read_parquet.</summary>
+    /// <summary>The function with which a query reads this file, such as read_csv.</summary>
     public static string GetReaderFunction(string file) => FileReaders.Choose(file);
 
     private static bool IsDirectlyReadable(string type) =>

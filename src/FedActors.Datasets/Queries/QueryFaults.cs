@@ -23,18 +23,21 @@ internal static partial class QueryFaults
     [GeneratedRegex(@"\s*\nPOSITION: (?<place>\d{1,9})")]
     private static partial Regex Position();
 
-    [GeneratedRegex(@"(?i)\.(nd)?json|\.parquet")]
-    private static partial Regex OtherThanCsv();
-
     public static FaultException Of(DbException failure, PatientSource source)
     {
-        var message = failure.Message.ReplaceLineEndings("\n").Trim();
         var state = failure.SqlState ?? "";
         // The start of an SQLSTATE names the kind of error. 08: the connection failed. 57P: the server ended it.
         if (state is ['0', '8', ..] or ['5', '7', 'P', ..] || state.Length == 0 && failure.IsTransient)
             return new FaultException(new Fault(PeerFaults.DatabaseUnreachable,
                 "The connection to the patient database was lost during the query.", source.Where,
                 "Check that the server is running and try again."));
+        return Of(failure.Message, source, state);
+    }
+
+    /// <param name="state">The SQLSTATE of a server's message.</param>
+    public static FaultException Of(string message, PatientSource source, string state = "")
+    {
+        message = message.ReplaceLineEndings("\n").Trim();
         // A server's message begins with its state, which helps nobody here.
         if (message.StartsWith($"{state}: ", StringComparison.Ordinal))
             message = message[(state.Length + 2)..];
@@ -78,7 +81,7 @@ internal static partial class QueryFaults
     private static string FixOf(string message, PatientSource source)
     {
         var isServer = source.Database != PatientSource.Files;
-        var fix = (isServer ? FindServerFix(Has) : null) ?? FindQueryFix(Has, source);
+        var fix = (isServer ? FindServerFix(Has) : null) ?? FindQueryFix(Has);
         return source.MayQuote ? fix : $"{fix} 'fedactors doctor' shows the whole message on your screen.";
 
         bool Has(string[] parts) => parts.Any(part => message.Contains(part, StringComparison.OrdinalIgnoreCase));
@@ -93,32 +96,21 @@ internal static partial class QueryFaults
         return has("does not exist") ? "Check the name, and the types of the values next to it." : null;
     }
 
-    private static string FindQueryFix(Mentions has, PatientSource source)
+    private static string FindQueryFix(Mentions has)
     {
         return has switch
         {
-            _ when has("not utf-8", "byte sequence") =>
-                "The file is not in UTF-8. Specify its encoding: read_csv('FILE', encoding = 'latin-1').",
-            _ when has("not latin-1") => "Save the file in UTF-8, and leave out the encoding.",
-            _ when has("Table with name") =>
-                "Write the file name with its extension, in single quotes. For a folder, write: FROM "
-                    + "'FOLDER/**/*.csv'.",
-            _ when has("Schema mismatch") =>
-                "The files have different columns. If a column has a different name in one file, correct the name. "
-                + "If it is missing there, write read_csv('FILES', union_by_name = true).",
+            _ when has("not utf-8", "byte sequence", "invalid UTF-8", "UTF-16 encoding") => "Save the file in UTF-8.",
+            _ when has("Unknown TimeZone", "parameter \"TimeZone\"") =>
+                $"Set {PatientSource.TimeZoneKey} to an IANA name, such as \"Europe/Berlin\".",
+            _ when has("Table with name") => "Write the name of a file or a folder in single quotes.",
             _ when has("Conversion Error: Malformed JSON") =>
                 "The query compares a string with a JSON field that has both numbers and strings. Write (FIELD ->> "
                     + "'$').",
-            _ when has("Conversion Error") && !has("CSV") && OtherThanCsv().IsMatch(source.Query) =>
-                "A value does not fit the type that the query needs. To treat such values as missing, write: "
-                + "TRY_CAST(COLUMN AS DOUBLE).",
-            _ when has("Could not convert", "Conversion Error", "Column with name") =>
-                "A value does not fit its column's type. Set the type: read_csv('FILE', types = {'COLUMN': "
-                + "'VARCHAR'}), or list the strings that mean a missing value: nullstr = ['', 'NA', '?'].",
-            _ when has("CSV Error", "sniffing", "CSV file") =>
-                "Describe the file: read_csv('FILE', delim = ';', quote = '\"', skip = 1, header = true). "
-                + @"If a name spans two lines, add new_line = '\r\n' or '\n'. If files differ, add union_by_name = "
-                + "true.",
+            _ when has("Could not convert", "Conversion Error") =>
+                "A value does not fit the type that the query needs. 'fedactors data describe FILE' shows the values "
+                + "of each column, and how to convert them.",
+            _ when has("Malformed JSON in file") => "Correct the file at this position, or export it again.",
             _ when has("file system operations are disabled", "Permission Error") =>
                 "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
                 + "It cannot write files or access the network.",

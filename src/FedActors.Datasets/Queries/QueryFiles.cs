@@ -2,13 +2,12 @@ using System.Text.Json.Nodes;
 using DuckDB.NET.Data;
 using FedActors.Datasets.Faults;
 using FedActors.Protocol.Faults;
-using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Queries;
 
 /// <summary>
-/// Prepares a hospital's SQL query on CSV, JSON and Parquet files, which an in-memory DuckDB database answers. The
+/// Prepares a hospital's SQL query on local files, which an in-memory DuckDB database answers. The
 /// database is sandboxed: it can read only the files that the query names. It has no network and no extensions, and
 /// it writes nothing.
 /// </summary>
@@ -16,22 +15,20 @@ internal static class QueryFiles
 {
     /// <param name="isCopied">Whether a column should keep its spelling, if the query allows this.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
-    public static OpenQuery Open(PatientSource source, Func<string, bool>? isCopied)
+    public static OpenQuery Open(PatientSource source, Func<string, bool> isCopied, CancellationToken cancellationToken)
     {
+        var query = new FileQuery(source);
+        DataFileSearch.VerifyChecksums(source);
         var connection = new DuckDBConnection("DataSource=:memory:");
-        // Loading the database takes as long as checking a large file, so both happen at the same time.
-        var opening = Task.Run(connection.Open);
         try
         {
-            var query = new FileQuery(source);
-            DataFileSearch.VerifyChecksums(source);
-            opening.GetAwaiter().GetResult();
+            connection.Open();
+            TimeZones.Apply(connection, source);
             RestrictAccess(connection, source, query);
-            return Prepare(connection, source, query, isCopied);
+            return Prepare(connection, source, query, isCopied, cancellationToken);
         }
         catch
         {
-            Task.WaitAny(opening);
             connection.Dispose();
             throw;
         }
@@ -47,89 +44,59 @@ internal static class QueryFiles
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
             SET streaming_buffer_size = '{Math.Clamp(source.MemoryMegabytes / 32, 1, 128)}MB';
-            SET enable_external_access = false; SET lock_configuration = true
+            SET Calendar = 'gregorian'; SET enable_external_access = false; SET lock_configuration = true
             """);
     }
 
-    private static OpenQuery Prepare(
-        DuckDBConnection connection, PatientSource source, FileQuery query, Func<string, bool>? isCopied)
+    private static OpenQuery Prepare(DuckDBConnection connection, PatientSource source, FileQuery query,
+        Func<string, bool> isCopied, CancellationToken cancellationToken)
     {
-        var withPaths = query.Rewrite(_ => "");
+        var withPaths = query.Rewrite((_, _) => null);
         if (source.KeepsPatientsApart)
             QueryRules.Check(source with { Query = withPaths });
         var tree = SqlStatements.ParseSyntaxTree(connection, withPaths);
+        var open = new OpenQuery(connection, withPaths, query.References.Any(reference => reference.GuessesTypes));
 
         // One SELECT runs as it stands, so that errors name its lines. Text that is not SQL does nothing, so it can run
         // too. Everything else goes through DuckDB's query(), which refuses it.
-        string sql;
-        if (tree["statements"] is JsonArray and [{ } select])
-            sql = PrepareSelect(connection, source, query, select, isCopied);
-        else if ($"{tree["error_type"]}" == "parser")
-            sql = withPaths;
-        else
-            sql = $"FROM query({Sql.Text(withPaths)})";
-
-        var guessesTypes = query.References.Any(reference => reference.GuessesTypes);
-        return new OpenQuery(connection, sql, guessesTypes)
-        {
-            ReadsCsv = query.References.Any(reference => reference.Reader == FileReaders.Csv),
-            Notes = [.. query.Notes.Distinct()],
-        };
-    }
-
-    // DuckDB infers the types of columns from their values, and can misread dates and codes. This checks the columns
-    // that the query uses, and adds the reader options that correct their types.
-    private static string PrepareSelect(
-        DuckDBConnection connection, PatientSource source, FileQuery query, JsonNode select,
-        Func<string, bool>? isCopied)
-    {
+        if (tree["statements"] is not (JsonArray and [{ } select]))
+            return $"{tree["error_type"]}" == "parser" ? open : open with { Text = $"FROM query({Sql.Text(withPaths)})" };
         if (select["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));
-        var uses = new ColumnUses(select);
-        var codes = new CodeColumns(connection, uses, isCopied, source.Where);
-        CheckDates(new DateColumns(connection, uses, source.Where), query.References);
-
-        var mayHaveMixedTypes = false;
-        var sql = query.Rewrite(ChooseTypeOptions);
+        var uses = new ColumnUses(select, source.Query);
+        var context = new QueryContext(connection, source, uses, isCopied, cancellationToken);
+        var codes = new CodeColumns(context);
+        var sql = query.Rewrite((reference, options) => CreateView(context, reference, options, codes));
         codes.Check();
-        return mayHaveMixedTypes ? FileTypes.WithoutQuotes(connection, sql) : sql;
-
-        string ChooseTypeOptions(FileReference reference)
+        return open with
         {
-            if (reference.UserOptions is not { } userOptions)
-                return "";
-            var arguments = reference.Arguments + userOptions;
-            var optionNames = SqlLiterals.ListOptionNames(userOptions);
-            switch (reference.Reader)
-            {
-                case FileReaders.Csv:
-                    var files = reference.Paths.Select(path => new CsvFile(path, new(userOptions, optionNames)));
-                    var hexadecimalColumns = files.SelectMany(file => file.FindHexadecimalColumns());
-                    return codes.BuildTypesOption(arguments, optionNames, [.. hexadecimalColumns]);
-                case FileReaders.Json:
-                    return FileTypes.BuildJsonOptions(
-                        connection, $"read_json({arguments}", optionNames, codes, ref mayHaveMixedTypes);
-                case FileReaders.Parquet:
-                    var options = FileTypes.BuildParquetOptions(connection, reference.Paths, optionNames, source.Where);
-                    var table = $"read_parquet({arguments}{options})";
-                    codes.CheckTextColumns(table, SqlStatements.TryGetColumnTypes(connection, $"FROM {table}"));
-                    return options;
-                default:
-                    return "";
-            }
-        }
+            Text = codes.HasMixedFields ? FileTypes.WithoutQuotes(connection, sql) : sql,
+            ReadsCsv = query.References.Any(reference => reference.Reader == FileReaders.Csv),
+            Notes = [.. context.Notes.Distinct()],
+            Suspects = context.Suspects,
+        };
     }
 
-    private static void CheckDates(DateColumns dates, IEnumerable<FileReference> references)
+    // A view keeps our own SQL out of the database's messages. Null for a function that reads no table.
+    private static string? CreateView(
+        QueryContext context, FileReference reference, ReaderOptions options, CodeColumns codes)
     {
-        foreach (var reference in references.Where(
-            fileReference => fileReference.Reader is FileReaders.Csv or FileReaders.Json))
+        var table = reference.Reader switch
         {
-            if (reference.UserOptions is not { } options)
-                continue;
-            var files = TruncatedList.Of([.. reference.Paths.Select(path => Path.GetFileName(path))]);
-            dates.Check(reference.Reader, reference.Arguments + options, SqlLiterals.ListOptionNames(options), files);
-        }
+            FileReaders.Csv or FileReaders.Excel =>
+                new CellTable(context, reference, options, [.. reference.Paths.Select(Open)], codes).BuildTable(),
+            FileReaders.Json or FileReaders.Parquet => new FileTypes(context, reference, options, codes).BuildTable(),
+            _ => null,
+        };
+        if (table is not ['(', ..])
+            return table;
+        var view = Sql.Name($"{Path.GetFileName(reference.Paths[0])} ({reference.Place.Start})");
+        SqlStatements.Run(context.Connection, $"CREATE VIEW {view} AS FROM {table}");
+        return view;
+
+        CellFile Open(string path) => FileReaders.Choose(path) == FileReaders.Excel
+            ? new Workbook(context, path, options).Open()
+            : new CsvFile(context, path, options).Open();
     }
 }

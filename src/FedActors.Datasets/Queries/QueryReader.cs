@@ -186,8 +186,7 @@ internal static class QueryReader
         if (columns.Any(column => ",;\t|".Any(delimiter => column.Name.Count(letter => letter == delimiter) > 1
             && !column.Name.Contains($"{delimiter} ", StringComparison.Ordinal))))
             throw new FaultException(new Fault(DataFaults.QueryFailed, "Whole lines were read as one column.", where,
-                "A line of the file probably has more or fewer fields than the first one. Correct this line. To leave "
-                + "such lines out, write read_csv('FILE', delim = ',', header = true, ignore_errors = true)."));
+                "Declare the separator of the file: read_csv('FILE', delim = ',')."));
         ColumnReader[] readers = [.. columns.Select((column, field) =>
         {
             var name = UnicodeLetters.HasLooseAccents(column.Name) ? UnicodeLetters.Joined(column.Name) : column.Name;

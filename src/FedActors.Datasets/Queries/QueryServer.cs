@@ -45,6 +45,10 @@ internal static partial class QueryServer
             && NotSingleSelectPattern().IsMatch(LiteralOrCommentPattern().Replace(source.Query, " ")))
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query could change the database.",
                 source.Where, "Write a single SELECT and nothing else. Put a name such as update in quotes."));
+        if (HasOtherDriver(source) && source.TimeZone is not null)
+            throw new FaultException(new Fault(InputFaults.NotAllowedTogether,
+                "FedActors cannot set the time zone of this database.", source.Where,
+                $"Remove {PatientSource.TimeZoneKey}, and convert the times to the hospital's zone in the query."));
         // For PostgreSQL, this check runs after the server has parsed the query, because the server reports typos
         // better.
         if (source.KeepsPatientsApart && source.Database != PostgreSql)
@@ -102,6 +106,7 @@ internal static partial class QueryServer
     {
         if (source.Database != PostgreSql)
             return query;
+        TimeZones.Apply(command.Connection!, source);
         // The driver splits a text into statements, unless the command has a parameter without a name. The server
         // refuses a text with several statements. The parameter is a blob, so that a stray $1 usually fails.
         var dummyParameter = command.CreateParameter();
@@ -115,6 +120,7 @@ internal static partial class QueryServer
         if (columns.Count == 0)
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query returns no table.", source.Where,
                 "Write a single SELECT and nothing else."));
+        TimeZones.CheckServerColumns(command.Connection!, source);
         if (source.KeepsPatientsApart)
             QueryRules.Check(source, (string[])SqlStatements.Run(command.Connection!,
                 "SELECT array_agg(DISTINCT proname::text) FROM pg_catalog.pg_proc WHERE prokind = 'a'")!);

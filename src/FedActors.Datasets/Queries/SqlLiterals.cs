@@ -29,10 +29,7 @@ internal static partial class SqlLiterals
         return isPlainName ? token.Value : new string('?', token.Length);
     });
 
-    /// <summary>The names of a call's named arguments: <c>delim</c> in <c>, delim = ';'</c>.</summary>
-    public static HashSet<string> ListOptionNames(string arguments) => OptionName().Matches(MaskLiterals(arguments))
-        .Select(match => match.Groups["name"].Value).ToHashSet(StringComparer.OrdinalIgnoreCase);
-
-    [GeneratedRegex(@"(?<name>\w+)""?\s*:?=")]
-    private static partial Regex OptionName();
+    /// <summary>Whether a name occurs anywhere in the SQL.</summary>
+    public static bool Mentions(string sql, string name) =>
+        Regex.IsMatch(sql, $@"(?i)(?<!\w){Regex.Escape(name)}(?!\w)", RegexOptions.CultureInvariant);
 }

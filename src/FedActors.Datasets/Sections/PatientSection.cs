@@ -3,6 +3,7 @@ using FedActors.Datasets.Queries;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Protocol.Text;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Sections;
@@ -41,6 +42,7 @@ public static class PatientSection
             Folders = folder is null ? [sectionFolder] : [folder, sectionFolder],
             Sha256 = ReadChecksums(data.Section("sha256")),
             HasOneRowPerPatient = data.Switch(PatientSource.OneRowPerPatientKey, otherwise: false),
+            TimeZone = ReadTimeZone(data),
             Story = description,
             MemoryMegabytes = (int)data.Integer("memory", MinMegabytes, MaxMegabytes, DefaultMegabytes),
             TimeLimit = data.Duration("time-limit", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1),
@@ -67,11 +69,26 @@ public static class PatientSection
         return (ReadFile(data, "query-file", Path.Combine(folder, file)), file);
     }
 
+    // Databases disagree about the sign of an offset such as UTC+2, and an offset knows no summer time.
+    private static string? ReadTimeZone(ISectionReader data)
+    {
+        var zone = data.Has(PatientSource.TimeZoneKey) ? data.Text(PatientSource.TimeZoneKey) : null;
+        if (zone is not null && !zone.Contains('/', StringComparison.Ordinal) && zone != "UTC")
+            data.Report(InputFaults.UnknownName, $"'{zone}' is not the name of a time zone.", PatientSource.TimeZoneKey,
+                "Write an IANA name, such as \"Europe/Berlin\" or \"America/Chicago\", or UTC.");
+        return zone;
+    }
+
     private static string ReadFile(ISectionReader data, string key, string path)
     {
         try
         {
-            return File.ReadAllText(path);
+            return TypedText.Decode(File.OpenRead(path), path);
+        }
+        catch (FaultException e)
+        {
+            data.Report(e.Faults[0].Number, $"{path} is not in UTF-8.", key, e.Faults[0].Fix);
+            return "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

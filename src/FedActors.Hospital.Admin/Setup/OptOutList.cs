@@ -4,6 +4,7 @@ using FedActors.Datasets.Faults;
 using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hospital.Admin.Setup;
 
@@ -20,14 +21,15 @@ public sealed record OptOutList(ImmutableArray<string> Lines)
             ? default
             : Digest.Of(Encoding.UTF8.GetBytes(string.Join('\n', Ids.Order(StringComparer.Ordinal))));
 
-    /// <exception cref="FaultException">FA-8115: the file cannot be read.</exception>
+    /// <exception cref="FaultException">FA-8115: the file cannot be read. FA-1013: it is not in UTF-8.
+    /// </exception>
     public static OptOutList Read(HospitalNode node)
     {
         var file = node.Settings.OptedOut;
         try
         {
-            var lines = file is null ? [] : File.ReadLines(file);
-            return new OptOutList([.. lines]);
+            var text = file is null ? "" : TypedText.Decode(File.OpenRead(file), file).ReplaceLineEndings("\n");
+            return new OptOutList(text.Length == 0 ? [] : [.. text.TrimEnd('\n').Split('\n')]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using FedActors.Infrastructure.Faults;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Infrastructure.Hocon;
 
@@ -56,9 +57,7 @@ public static partial class HoconStructure
     {
         try
         {
-            using var reader = new StreamReader(path);
-            var text = new char[MaxCharacters + 1];
-            return new string(text, 0, reader.ReadBlock(text));
+            return TypedText.Decode(File.OpenRead(path), path, MaxCharacters + 1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

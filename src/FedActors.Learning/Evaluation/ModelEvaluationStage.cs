@@ -69,7 +69,11 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
             result = FinalPredictions.WarnOfUnevaluated(result, state, cohort.HeldOut > 0
                 ? cohort.HeldOut
                 : cohort.Used);
-        return MetricWarnings.WarnOfBias(result, metrics, state.Find<EvaluationSums>()!.Patients);
+        if (asSigned.Model.ThresholdFollowsRisks(asSigned.Evaluation.Threshold))
+            result = result.AddToModel("threshold", CreateModel(state).Goal.Threshold)
+                .Explain("The decision threshold is the mean predicted risk, because the job has its own loss.");
+        return MetricWarnings.WarnOfBias(
+            result, metrics, state.Find<EvaluationSums>()!.Patients, loss: asSigned.Model.Network?.Loss);
     }
 
     private string? FindObstacleToPredictions(AnalysisState state, EvaluationSums? sums)
@@ -98,6 +102,8 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
             Threshold = cohort.Threshold,
             Baseline = state.Find<BaselineSums>()?.Estimate(plan.Times, 0, new SmallCounts(plan.Context.MinimumCount)),
         };
+        if (plan.Model.ThresholdFollowsRisks(plan.Evaluation.Threshold))
+            goal = PredictionEvaluationStage.WithMeanRiskAsThreshold(goal, state);
         return new EvaluatedModel(FinalPredictions.CreatePredictor(plan, state.Weights, isHeldOut), goal)
         {
             IsHeldOut = isHeldOut,

@@ -123,7 +123,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
     private sealed record Metadata(
         int Format, ImmutableArray<ImageColumn> Images, ImageColumn? Mask, ImmutableArray<string> Terms, string Outcome,
         int Outputs, ImmutableArray<string> Trained, Dictionary<string, NodeList?> Graphs, string? Intercepts = null,
-        LinearProbe? Probe = null)
+        LinearProbe? Probe = null, string? Loss = null)
     {
         public NetworkDescription Describe(Digest graph)
         {
@@ -141,6 +141,7 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
                 Layers = LayerKinds.List(nodes.Select(node => node?.Op ?? "")),
                 Intercepts = Intercepts,
                 Probe = Probe,
+                Loss = Loss,
             };
         }
     }

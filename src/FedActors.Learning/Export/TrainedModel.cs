@@ -221,15 +221,18 @@ public sealed record TrainedModel(string Job, ModelPlan Model, GlobalModel Weigh
         }
     }
 
-    private static string NormalizeValue(DeclaredColumn input, string word)
+    private static string? NormalizeValue(DeclaredColumn input, string word)
     {
+        if (input.Type == ColumnType.Number && ColumnChecks.IsMissingAmongNumbers(word))
+            return null;
+        var unknown = ColumnChecks.IsMissingMark(word) ? null : word;
         if (input.Type != ColumnType.Category)
-            return Table.ParseBoolean(word) switch { 1 => "1", 0 => "0", _ => word };
+            return Table.ParseBoolean(word) switch { 1 => "1", 0 => "0", _ => unknown };
         if (input.Values.Contains(word))
             return word;
-        string[] similar = [.. input.Values.Where(value => value.Equals(word, StringComparison.OrdinalIgnoreCase)
+        string[] similar = [.. input.Values.Where(value => LetterCase.Fold(value) == LetterCase.Fold(word)
             || value == word + ".0" || value + ".0" == word)];
-        return similar is [var known] ? known : word;
+        return similar is [var known] ? known : unknown;
     }
 
     /// <summary>

@@ -120,6 +120,12 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public ModelPlan AsTableModel() =>
         IsProbe ? TableModels.GetValue(this, plan => plan.Network!.Probe!.PlanRegression(plan.Design)) : this;
 
+    /// <summary>Whether the decision threshold is the mean predicted risk instead of the prevalence. A loss that weights
+    /// the cases would otherwise make nearly everybody positive.</summary>
+    /// <param name="configured">The job's own threshold; null if it has none.</param>
+    public bool ThresholdFollowsRisks(double? configured) =>
+        configured is null && Network is { Loss: not null, Outcome: OutcomeKind.Binary };
+
     /// <summary>The index range of the biases that are added to the logits, one for each output. Null unless the model
     /// predicts risks and has such weights.</summary>
     public Range? FindIntercepts()

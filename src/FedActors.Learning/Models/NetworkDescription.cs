@@ -60,6 +60,7 @@ public sealed record NetworkDescription(
 {
     private const int MaxImages = 16;
     private const int MaxClasses = 255;
+    private const int MaxLossLength = 100;
 
     /// <summary>The kinds of layers that its operations show, such as <c>convolution</c>.</summary>
     public ImmutableArray<string> Layers { get; init; } = [];
@@ -69,6 +70,10 @@ public sealed record NetworkDescription(
 
     /// <summary>The trained tensor that is added to the logits of a classifier; null if it has none.</summary>
     public string? Intercepts { get; init; }
+
+    /// <summary>The name of the researcher's own loss, such as <c>BCEWithLogitsLoss(pos_weight)</c>; null for the default
+    /// one. Such a loss can shift all risks away from the prevalence.</summary>
+    public string? Loss { get; init; }
 
     /// <summary>Null unless only a final linear layer trains, with the default loss and without augmentation.</summary>
     public LinearProbe? Probe { get; init; }
@@ -111,7 +116,7 @@ public sealed record NetworkDescription(
             return false;
         if (Images.IsEmpty && Terms.IsEmpty || FrozenWeights < 0 || !Layers.All(LayerKinds.IsKnown))
             return false;
-        if (Probe?.IsValidFor(this) == false)
+        if (Probe?.IsValidFor(this) == false || Loss is not null && !IsLossName(Loss))
             return false;
         return Outcome switch
         {
@@ -121,6 +126,10 @@ public sealed record NetworkDescription(
             _ => false,
         };
     }
+
+    // Reports repeat the name, so it cannot be a sentence.
+    private static bool IsLossName(string name) => name.Length is > 0 and <= MaxLossLength
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '_' or '(' or ')' or '=' or '.' or ',');
 
     private static bool HasDistinctClasses(ImageColumn mask) =>
         mask.Shape[0] <= MaxClasses && mask.NameClasses().Distinct().Count() == mask.Shape[0];

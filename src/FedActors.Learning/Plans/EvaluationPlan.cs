@@ -53,7 +53,8 @@ public sealed record EvaluationPlan
     [Caption("Early stopping patience")]
     public int Patience { get; init; }
 
-    [Setting("Probability at or above which a case counts as positive. auto: the share of positive training patients. "
+    [Setting("Probability at or above which a case counts as positive. auto: the share of positive training patients, "
+        + "or the mean predicted risk if a network has its own loss. "
         + "A simulation uses it for all models that it compares, and model.json contains it. With differential "
         + "privacy, model.json has no automatic threshold. "
         + "Evaluation during training always uses 0.5.",

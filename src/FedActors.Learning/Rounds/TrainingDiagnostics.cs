@@ -56,13 +56,15 @@ internal static class TrainingDiagnostics
                     + "any use.");
     }
 
-    // Says whether a network was trained as a linear probe. A network without frozen weights needs no such sentence.
+    // Says whether a network was trained with its own loss, or as a linear probe.
     private static string? DescribePath(TrainingPlan plan)
     {
         if (plan.Model.Network is not { } network)
             return null;
         if (plan.Model.IsProbe)
             return DescribeProbe(plan);
+        if (network.Loss is { } loss)
+            return $"The network was trained with the job's own loss, {loss}.";
         if (network.Probe is not null)
             return "Only the last layer was trained, but not as a linear probe, because the job chose "
                 + $"{plan.Algorithm.Name}.";

@@ -110,13 +110,16 @@ public sealed class TrainableModel(TrainingPlan plan)
         return imputesAny || isRescaled ? new TrainableModel(plan.With(estimatedDesign)) : null;
     }
 
-    /// <summary>The probability from which a case counts as positive.</summary>
+    /// <summary>The probability from which a case counts as positive. NaN if each model has its own, the mean of
+    /// its predictions.</summary>
     public double ChooseThreshold(FederatedData data)
     {
         if (plan.Evaluation.Threshold is { } configured)
             return configured;
         if (Metadata.Outcome != OutcomeKind.Binary)
             return DefaultThreshold;
+        if (plan.Model.ThresholdFollowsRisks(configured: null))
+            return double.NaN;
 
         // A job with differential privacy may not reveal the prevalence among its training patients.
         List<PatientTable> tables = plan.HasNoise

@@ -128,6 +128,8 @@ internal sealed class ValidationJob
             Outcome = ranges.Outcome,
             Logits = ranges.Logits,
         };
+        if (_subject.TrainedJob?.Model.ThresholdFollowsRisks(_evaluation.Threshold) == true)
+            goal = PredictionEvaluationStage.WithMeanRiskAsThreshold(goal, state);
         return new EvaluatedModel(predict, goal);
     }
 

@@ -42,6 +42,12 @@ public static class InputFaults
     /// <remedy>Run the command with <c>--help</c> to see its options and an example.</remedy>
     public static readonly FaultNumber Usage = new(1010, ExitCode.BadInput);
 
+    /// <summary>A job, study, node, policy, dictionary, query or opt-out file has bytes that are not valid UTF-8,
+    /// usually because an editor saved it in Windows-1252. A word with an accent would otherwise match
+    /// nothing.</summary>
+    /// <remedy>Open the file in an editor, check its accented letters, and save it as UTF-8.</remedy>
+    public static readonly FaultNumber NotUtf8 = new(1013, ExitCode.BadInput);
+
     /// <summary>A file used in the query does not exist or cannot be read.</summary>
     /// <remedy>Check the file name. Relative paths are resolved from the <c>--data</c> folder if you give one, and
     /// otherwise from the folder containing the job or node file.</remedy>

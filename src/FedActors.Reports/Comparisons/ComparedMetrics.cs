@@ -51,11 +51,14 @@ public sealed record ComparedMetrics : EvaluatedMetrics
     public ComparedMetrics? OwnPatients { get; init; }
 
     /// <summary>Evaluates a model; null if there are neither predictions nor values of a declared metric.</summary>
-    /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive.</param>
+    /// <param name="threshold">For a binary outcome: the probability from which a case counts as positive. NaN for
+    /// the mean predicted risk.</param>
     /// <exception cref="FaultException">FA-4004: an answer is not finite.</exception>
     public static ComparedMetrics? Evaluate(Predictions predictions, double threshold)
     {
         var hasCases = predictions.Truth.Rows > 0;
+        if (double.IsNaN(threshold))
+            threshold = Metric.ChooseThreshold(predictions.Values.ToArray().DefaultIfEmpty().Average());
         var builtInMetrics = hasCases ? new ComparedMetrics(Evaluator.Estimate(predictions, threshold)) : null;
         if (builtInMetrics is { CIndex: not null })
             builtInMetrics = builtInMetrics with { PartialLogLoss = Evaluator.ComputePartialLogLoss(predictions) };

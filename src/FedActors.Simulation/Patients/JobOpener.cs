@@ -1,6 +1,7 @@
 using FedActors.Analyses;
 using FedActors.Client.JobFiles;
 using FedActors.Client.Results;
+using FedActors.Core.Dictionaries;
 using FedActors.Core.Privacy.Sampling;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
@@ -36,7 +37,8 @@ internal sealed class JobOpener(JobFile file, SimulationOptions options)
         var requested = ReadJob();
         string[] jobNotes = [.. _notes, SimulatedColumns.DraftedDictionaryNote];
         var training = file.Trains ? new TrainingRequest(requested) : null;
-        var queried = options.Queried ?? PatientSqlQuery.Read(source, PatientRoles.IsName, cancellationToken);
+        var queried = options.Queried
+            ?? PatientSqlQuery.Read(source, new DataDictionary(requested.Dictionary), cancellationToken);
         var job = training is not null && MustKeepHoldout(training, queried) ? training.KeepHeldOut() : requested;
         var warmStart = training is null ? null : ReadWarmStart(training, job, queried);
 

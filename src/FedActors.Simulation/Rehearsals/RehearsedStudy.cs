@@ -107,5 +107,6 @@ public sealed record RehearsedStudy(string Name, string Purpose, ImmutableArray<
 
     private static bool SharesHospitals(RehearsedJob job, RehearsedJob other) =>
         job.Opened.Source.Query == other.Opened.Source.Query
+        && job.Opened.Source.TimeZone == other.Opened.Source.TimeZone
         && DictionaryFile.Write(job.Context.Dictionary) == DictionaryFile.Write(other.Context.Dictionary);
 }

@@ -152,7 +152,8 @@ internal sealed class Comparison : IDisposable
             ? await TrainBaselinesAsync(cancellationToken).WaitAsync(cancellationToken)
             : Baselines.CreateSkipped(_job.Data);
 
-        var summary = RunMetrics.CreateSummary(_job, model, testPredictions, _threshold, finished, baselines, privacy);
+        var threshold = ChooseThreshold(result, testPredictions);
+        var summary = RunMetrics.CreateSummary(_job, model, testPredictions, threshold, finished, baselines, privacy);
         result = WarnOfGap(result, summary);
         if (!ReferenceEquals(result, finished.Result))
             _results.WriteResult(result);
@@ -168,7 +169,7 @@ internal sealed class Comparison : IDisposable
         foreach (var note in findings.Concat(remarks))
             _observer.Note(note);
         var view = CreateView(summary, result, model, testPredictions);
-        view = view with { Images = await CreateGalleryAsync(testPredictions, cancellationToken) };
+        view = view with { Images = await CreateGalleryAsync(testPredictions, threshold, cancellationToken) };
         if (Model.Metadata.Network?.Mask is not null)
         {
             var painter = new OverlayPainter(_job, model.Weights);
@@ -262,18 +263,29 @@ internal sealed class Comparison : IDisposable
         var needsLocalEvaluation = result.Metrics is null or { Outcome: OutcomeKind.Nothing }
             || _job.Cohort.UnassignedRecords.Count > 0;
         if (needsLocalEvaluation && summary.Patients.HeldOut > 0)
-            view = view with { Test = Model.Evaluate(testPredictions.All, _threshold) };
+            view = view with { Test = Model.Evaluate(testPredictions.All, summary.Threshold ?? _threshold) };
         return view;
     }
 
-    private async Task<ImageGallery?> CreateGalleryAsync(TestPredictions test, CancellationToken cancellationToken)
+    // With its own loss, the federated model has the threshold that the hospitals found, or else that of its risks here.
+    private double ChooseThreshold(JobResult result, TestPredictions test)
+    {
+        if (!double.IsNaN(_threshold))
+            return _threshold;
+        return result.Metrics is not null && (double?)result.Model?["threshold"] is { } found
+            ? found
+            : Metric.ChooseThreshold(test.All.Values.ToArray().DefaultIfEmpty().Average());
+    }
+
+    private async Task<ImageGallery?> CreateGalleryAsync(
+        TestPredictions test, double threshold, CancellationToken cancellationToken)
     {
         // A script may return its predictions in another order, which would put the captions under the wrong images.
         if (test.All.Truth.Rows == 0 || test.All.Match != OutcomeMatch.SameRows)
             return null;
         var records = PatientRecords.All(_job.Data.TestRecords);
         var rows = IsBuiltIn ? records.Rows : test.All.TableRows.ToArray();
-        var gallery = new ImageGallery(test.All, Model.Metadata.Classes, _threshold);
+        var gallery = new ImageGallery(test.All, Model.Metadata.Classes, threshold);
         var painter = new GalleryPainter(_job.Opened.Source.Folders, _job.Opened.File.Network, _job.Opened.Runner);
         await painter.FillAsync(gallery, records.Table, rows, cancellationToken);
         return gallery;

@@ -45,6 +45,12 @@ public sealed class PredictionEvaluationStage(
     public static string? DescribeFailures(double? hospitals, string cause) =>
         hospitals > 0 ? Invariant($"Hospitals that could not apply it: {hospitals}. {cause}") : null;
 
+    /// <summary>The goal with the mean predicted risk as its threshold, once the first sum shows it.</summary>
+    public static EvaluationGoal WithMeanRiskAsThreshold(EvaluationGoal goal, AnalysisState state) =>
+        state.Find<EvaluationSums>() is { } sums
+            ? goal with { Threshold = Metric.ChooseThreshold(new BinaryEvaluator(goal).AverageRisks(sums.Histogram)) }
+            : goal;
+
     public Step? NextStep(AnalysisState state)
     {
         if (state.Sums >= Limits.MaxRounds || findObstacle(state, state.Find<EvaluationSums>()) is not null)

@@ -35,7 +35,6 @@ public sealed class InputNotes(ModelDesign design, PatientRecords records)
     /// <summary>All notes for a prediction.</summary>
     public IEnumerable<string> ListForNewPatients() =>
     [
-        .. ColumnChecks.ListNonNumericWarnings(design.Columns, records),
         .. Matrix.Predictable.CountLeftOut(records)
             .Select(reason => Invariant($"Rows with {reason.Key}: {reason.Value:#,0}. They get no prediction.")),
         .. Matrix.ImputedVariables.SelectMany(DescribeNumber),

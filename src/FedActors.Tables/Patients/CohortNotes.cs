@@ -15,15 +15,8 @@ internal sealed class CohortNotes(Table table)
 
     private readonly List<string> _notes = [];
 
-    /// <summary>The notes about the table's columns, and then those of the checks.</summary>
-    public ImmutableArray<string> ToList()
-    {
-        var columnNotes = table.Columns.AsParallel().AsOrdered()
-            .Select(column => (column.Name, Advice: ColumnChecks.GetThousandsSeparatorAdvice(column, table)))
-            .Where(item => item.Advice is not null)
-            .Select(item => $"The numbers of '{item.Name}' may be too small. {item.Advice}");
-        return [.. columnNotes, .. table.Notes, .. _notes];
-    }
+    /// <summary>The notes about the table's files, and then those of the checks.</summary>
+    public ImmutableArray<string> ToList() => [.. table.Notes, .. _notes];
 
     public void CheckHospitals(Column column)
     {

@@ -3,7 +3,6 @@
 //      patient id:   whole numbers, all different, though chance would repeat some of them in their range. That
 //                    is the birthday problem: n numbers out of R have about n*n / 2R equal pairs. A few repeated or
 //                    missing numbers are allowed, because real exports have them.
-//      thousands:    numbers such as 1.234 in a table with decimal commas. The point probably separates thousands.
 //      No sentence contains a patient's value, because a node writes these sentences to its log. Only the advice about
 //      spellings quotes words. People get this advice for tables that they can see, or for words in the
 //      job's plan.
@@ -21,10 +20,6 @@ namespace FedActors.Tables.Patients;
 /// <summary>Finds columns that would ruin a model, and says why.</summary>
 public static partial class ColumnChecks
 {
-    // Matches 2024-03-31, 31.3.2024 and 31MAR2024, each with an optional time.
-    [GeneratedRegex(@"^(\d{4}[-./]\d\d?[-./]\d\d?|\d\d?[-./]\d\d?[-./]\d{4}|\d\d[A-Z]{3}\d{4})([ T]\d.*)?$")]
-    private static partial Regex DatePattern();
-
     // Matches column names such as name, last_name, Vorname and cognome.
     [GeneratedRegex(
         """
@@ -91,34 +86,6 @@ public static partial class ColumnChecks
     public static bool IsMissingAmongNumbers(string word) =>
         IsMissingMark(word) || word.ToUpperInvariant() is "-" or "--" or "–" or "N.A." or "K.A." or @"\N";
 
-    /// <summary>What to do about a column whose points may separate thousands, so that its numbers are far too small.
-    /// Null if they do not.</summary>
-    public static string? GetThousandsSeparatorAdvice(Column column, Table table)
-    {
-        var texts = table.Columns.Where(other => other.IsText && !PatientRoles.IsRole(other.Name)).ToList();
-        if (column.IsText || texts is [])
-            return null;
-        // 191.500 has become 191.5.
-        var hasThreeDigits = column.HadDecimalPoints;
-        var hasValues = false;
-        for (var row = 0; row < table.Rows; row++)
-        {
-            var value = Math.Abs(column.Number(row));
-            hasValues |= !double.IsNaN(value);
-            if (double.IsNaN(value) || value == Math.Floor(value))
-                continue;
-            if (value is < 1 or > 1000 || Math.Round(value, 3) != value)
-                return null;
-            hasThreeDigits |= Math.Round(value, 2) != value;
-        }
-        // Most columns end above, so that the words of all other columns are rarely read.
-        return hasThreeDigits && hasValues && texts.Exists(other =>
-            other.DistinctValues.Any(word => word.Contains(',', StringComparison.Ordinal)) && !other.IsCategorical)
-            ? "Other columns have decimal commas, so points in this column probably separate thousands. If so, write: "
-                + "read_csv('FILE', thousands = '.', decimal_separator = ',')."
-            : null;
-    }
-
     /// <summary>The fault of the first column with dates; null if there is none.</summary>
     public static Fault? FindDateFault(IEnumerable<Column> columns, string where) =>
         columns.FirstOrDefault(column => column.HoldsDates) is { } dates
@@ -130,7 +97,8 @@ public static partial class ColumnChecks
     /// <summary>Whether a column holds dates, also as text among years or other words.</summary>
     public static bool LooksLikeDates(Column column) => column.HoldsDates
         || 2 * column.DistinctValues.Take(SampleSize)
-            .Count(DatePattern().IsMatch) > Math.Min(SampleSize, column.DistinctValues.Length);
+            .Count(word => DateFormats.IsDate(word) && !DateFormats.HasShortYear(word))
+            > Math.Min(SampleSize, column.DistinctValues.Length);
 
     /// <summary>For a column that <see cref="LooksLikeDates"/>: "time" for values such as 2:15, else "date".</summary>
     public static string GetDateKind(Column column) => column.DistinctValues is [[_, _, ':', ..], ..] ? "time" : "date";
@@ -330,24 +298,6 @@ public static partial class ColumnChecks
         return rows.Length == 0 ? null : Invariant(
             $"Records without a value in the target '{column!.Name}': {rows.Length:#,0} ")
             + $"({TruncatedList.Of(rows)}). They are left out.";
-    }
-
-    /// <summary>Which columns of numbers have values that are not numbers, one sentence each.</summary>
-    public static IEnumerable<string> ListNonNumericWarnings(IEnumerable<DeclaredColumn> inputs, PatientRecords records)
-    {
-        foreach (var input in inputs.Where(input => input.Type != ColumnType.Category))
-        {
-            var column = records.Table.Find(input.Name)!;
-            var words = !column.IsText ? 0 : records.Rows.Count(row =>
-                !column.IsMissing(row) && double.IsNaN(column.Number(row)));
-            var limit = $"ltrim({Sql.Name(column.Name)}, '<>= ')";
-            if (words > 0)
-                yield return Invariant($"Words in '{input.Name}': {words:#,0}. ")
-                    + "The job needs numbers, so they count as missing."
-                    + (!column.DistinctValues.Any(word => word is ['<' or '>', ..]) ? ""
-                        : " Some begin with < or >. To take the limit as the value, write: " + Sql.Replacing(
-                            column.Name, $"TRY_CAST({limit} AS DOUBLE)") + ".");
-        }
     }
 
     /// <summary>Whether a column looks like a patient id: nearly all values are distinct integers, and either the name

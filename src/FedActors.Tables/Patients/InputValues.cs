@@ -43,8 +43,7 @@ public static class InputValues
     {
         OutcomeKind.Real =>
             new Fault(AnalysisFaults.NotANumber, $"The target '{column}' is not a number in every row.",
-                where, "'fedactors data describe' shows the words. To leave their rows out, write: "
-                    + $"{Sql.Replacing(column, $"TRY_CAST({Sql.Name(column)} AS DOUBLE)")}. "
+                where, "'fedactors data describe' shows the words, and how to convert them. "
                     + "If the words are classes, choose the model softmax."),
         OutcomeKind.Class => new Fault(AnalysisFaults.ValueNotAllowed,
             $"The target '{column}' has a value that is not one of the job's classes.", where,

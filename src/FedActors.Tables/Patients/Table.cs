@@ -89,8 +89,10 @@ public sealed partial class Column
     // Numbers are stored in blocks, because growing a single array would take about as long as reading the values.
     private const int BlockBits = 16;
 
-    // Swiss and French thousands: an apostrophe, or a space that does not break.
-    private const string OtherMark = @"['\u2019\u00A0\u202F\u2009]";
+    /// <summary>Swiss and French thousands: an apostrophe, or a space that does not break.</summary>
+    public const string OtherThousandsMarks = "'\u2019\u00A0\u202F\u2009";
+
+    private const string OtherMark = $"[{OtherThousandsMarks}]";
 
     private readonly double[][]? _numbers;
     private readonly int[] _codes = [];
@@ -356,6 +358,10 @@ public sealed partial class Column
             ? ParseNumber(word.Replace(',', '.'))
             : double.NaN;
     }
+
+    /// <summary>A number without the minus sign of typesetters, and without <see cref="OtherThousandsMarks"/>.
+    /// </summary>
+    public static string RemoveTypography(string word) => OtherThousands().Replace(word.Replace('\u2212', '-'), "");
 
     /// <summary>Whether a comma can mean decimals or thousands, as in 7,411.</summary>
     public static bool HasAmbiguousComma(string word) => EnglishThousands().IsMatch(word);

@@ -45,7 +45,7 @@ public sealed class DeclaredValuesTests
     [TestCase("SELECT month(b) AS m FROM 'us.csv' t(a, b)", "dateformat")]
     [TestCase("FROM 'us.csv' JOIN 'iso.csv' USING (seen)", "dateformat")]
     [TestCase("SELECT month(try_cast(trim(seen) AS DATE)) AS m FROM read_csv('short.csv', all_varchar = true)",
-        "try_strptime(\"seen\", '%d-%m-%y')")]
+        "dateformat = '%d-%m-%y'")]
     public void A_date_whose_format_was_guessed_is_refused(string query, string advice)
     {
         var fault = Assert.Throws<FaultException>(() => _files.Read(query))!.Faults[0];

@@ -32,7 +32,7 @@ public sealed class QueryReaderTests
     [TestCase("\u00A0", "k, x", ExpectedResult = false)]
     [TestCase("NA", "*", ExpectedResult = false)]
     [TestCase("-", "*", ExpectedResult = true)]                // can mean no
-    [TestCase("NA\n5,8140", "*", ExpectedResult = true)]
+    [TestCase("NA\n5,8140", "*", ExpectedResult = false)]
     [TestCase("X", "*", ExpectedResult = true)]
     [TestCase("007", "*", ExpectedResult = true)]
     [TestCase(" ", "x::text AS x", ExpectedResult = true)]
@@ -84,17 +84,14 @@ public sealed class QueryReaderTests
     }
 
     [TestCase("age;crea;y\n", "\n")]
-    [TestCase("sep=;\nage;crea;y\n", "", true)]
-    [TestCase("Export of ward 3\nage;crea;y\n", "", true)]
+    [TestCase("sep=;\nage;crea;y\n", "")]
+    [TestCase("Export of ward 3\nage;crea;y\n", "")]
     [TestCase("age;crea, mg/dl;y\n", "")]
     [TestCase("age;crea;y\n;;1,5\n", "")]
-    public void A_file_is_not_split_at_its_decimal_commas_whatever_its_first_and_last_lines(
-        string first, string last, bool hasTitle = false)
+    public void A_file_is_not_split_at_its_decimal_commas_whatever_its_first_and_last_lines(string first, string last)
     {
         _files.Write("p.csv", first + string.Concat(Enumerable.Range(10, 30).Select(i => $"{i},5;1,{i};1,5\n")) + last);
-        if (hasTitle)
-            Assert.That(() => _files.Read("FROM 'p.csv'"), Throws.Exception.Message.Contain("skip = LINES"));
-        var table = _files.Read(hasTitle ? "FROM read_csv('p.csv', skip = 1)" : "FROM 'p.csv'");
+        var table = _files.Read("FROM 'p.csv'");
         Assert.That((table.Columns.Length, table.Find("y")!.Number(0)), Is.EqualTo((3, 1.5)));
     }
 

@@ -239,9 +239,9 @@ public sealed class QueryRulesTests
     }
 
     [TestCase("yes", "perhaps", "try_cast(\"x\" AS BOOLEAN)")]
-    [TestCase("7.5", "n/a", "try_cast(\"x\" AS DOUBLE)")]
+    [TestCase("7.5", "high", "try_cast(\"x\" AS DOUBLE)")]
     [TestCase("7", "007", "try_cast(\"x\" AS DOUBLE)")]
-    [TestCase("7,411", "37,9", "decimal_separator")]
+    [TestCase("7.411", "37,9", "decimal_separator")]
     public void One_value_cannot_change_how_the_other_rows_are_read(string defaultValue, string odd, string advice)
     {
         using var files = new PatientFiles();
@@ -260,9 +260,9 @@ public sealed class QueryRulesTests
     [TestCase("1.0", "unknown", 15, true)]
     [TestCase("yes", "perhaps", 15, true)]
     [TestCase("1.0", "+1", 1, true)]
-    [TestCase("1.0", "1.0 ", 1, true)]
+    [TestCase("1.0", "1.0 ", 1, false)]
     [TestCase("t", "u", 1, true)]
-    [TestCase("t", " t", 1, true)]
+    [TestCase("t", " t", 1, false)]
     [TestCase(" 1.0", "unknown", 1, true)]
     [TestCase("F", "M", 1, true)]
     [TestCase("1", "unknown", 1, false)]

@@ -34,6 +34,9 @@ public sealed class PostgresQueryTests
             INSERT INTO person VALUES (9223372036854775807, 1950, 'F'), (9223372036854775806, 1961, NULL);
             INSERT INTO measurement VALUES (9223372036854775807, 3020460, 4.5), (9223372036854775807, 3020460, 7.25),
               (9223372036854775806, 3020460, 0.1), (9223372036854775806, 1, 99);
+            CREATE TABLE visit (id int, admitted timestamptz);
+            INSERT INTO visit VALUES (1, '2022-03-01 23:30:00-06');
+            CREATE VIEW visit_hours AS SELECT id, extract(hour FROM admitted) AS h FROM visit;
             CREATE AGGREGATE total(numeric) (sfunc = numeric_add, stype = numeric);
             CREATE FUNCTION strict_parse(name text) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RAISE 'no %', name; END $$;
             """);
@@ -51,6 +54,16 @@ public sealed class PostgresQueryTests
         {
             ("9223372036854775806", "9223372036854775807"), ("59", "70"), (null, "F"), ("0.1", "7.25"), ("0", "1"),
         }));
+    }
+
+    [TestCase("SELECT extract(hour FROM admitted) AS h FROM visit")]
+    [TestCase("SELECT h FROM visit_hours")]
+    public void Times_with_offsets_need_a_zone_and_follow_it(string query)
+    {
+        Assert.That(() => Read(query), Throws.TypeOf<FaultException>().With.Message.Contain("FA-2051"));
+        Assert.That(PatientFiles.Read(SourceOf(query) with { TimeZone = "America/Chicago" }).Columns[0].Number(0),
+            Is.EqualTo(23));
+        Assert.That(Read("SELECT id FROM visit").Rows, Is.EqualTo(1));
     }
 
     [Test]

@@ -117,11 +117,10 @@ public class ColumnChecksTests
         Assert.That(SuspicionOf(new Column("psa",
             [.. Enumerable.Range(0, Rows).Select(i => Ill[i] == 1 ? 4.1 + i % 9 : 4 - i * 7 % 40 * 0.1)])), Is.Null);
 
-    [TestCase("24.12.2023,01.02.2024", "'%d.%m.%Y'")]
-    [TestCase("2023-12-24 10:30,2024-02-01 08:00", "'%Y-%m-%d %H:%M'")]
-    [TestCase("24.12.2023,2024-02-01,01.03.2024", "['%d.%m.%Y', '%Y-%m-%d']")]
-    [TestCase("12/24/2023,02/01/2024", "'%m/%d/%Y'")]
-    [TestCase("12/24/2023,24/12/2023", "separately for each hospital")]
+    [TestCase("04.12.2023,01.02.2024", "dateformat = '%d.%m.%Y'")]
+    [TestCase("12/04/23 10:30,02/01/24 08:00", "timestampformat = '%m/%d/%y %H:%M'")]
+    [TestCase("2023-12-24 10:30,2024-02-01 08:00", "Convert it to a number")]
+    [TestCase("2023-12-24,9999-12-31", "open end")]
     public void Dates_as_text_get_advice_on_how_to_convert_them(string dates, string says) =>
         Assert.That(ColumnProfile.Of(MadeUpColumns.Words("born", dates.Split(',')), dates.Split(',').Length, null)
             .Remark, Does.Contain(says));
@@ -147,18 +146,6 @@ public class ColumnChecksTests
     public void Distinct_ages_of_a_few_patients_are_not_mistaken_for_ids() =>
         Assert.That(SuspicionOf(new Column("x", [.. Enumerable.Range(0, Rows).Select(i => 20.0 + 31 * i % 67)]),
             rows: 25), Is.Null);
-
-    [TestCase("12,5", new[] { 1.05, 950, 12.345 }, true)]
-    [TestCase("12.5", new[] { 1.05, 950, 12.345 }, false)]
-    [TestCase("12,5", new[] { 0.125, 1.375, 12.25 }, false)]
-    [TestCase("12,5", new[] { 1.05, 950, 12.5 }, false)]
-    public void A_point_beside_decimal_commas_may_separate_thousands(string other, double[] numbers, bool isNamed)
-    {
-        var counts = new Column("leukocytes", numbers);
-        var table = new Table([counts, MadeUpColumns.Words("crp", numbers.Select(_ => other))], numbers.Length);
-        Assert.That(
-            ColumnChecks.GetThousandsSeparatorAdvice(counts, table), isNamed ? Does.Contain("thousands") : Is.Null);
-    }
 
     [TestCase("words", true)]
     [TestCase("codes", true)]

@@ -16,9 +16,10 @@ internal static class AdaptCommand
     {
         var result = DataCommands.CreateResultArgument();
         var data = Optional<string[]>("--data", "FILE",
-            "The hospital's patients: CSV, Parquet or JSON, with the model's columns and its target. A column named "
-                + "patient identifies which rows belong together. A second --data specifies their image folder.");
+            "The hospital's patients: CSV, Excel, Parquet or JSON, with the model's columns and its target. A column "
+                + "named patient identifies which rows belong together. A second --data specifies their image folder.");
         var query = DataCommands.CreateQueryOption();
+        var timeZone = DataCommands.CreateTimeZoneOption();
         var participant = new Option<bool>("--participant")
         {
             Description =
@@ -31,15 +32,15 @@ internal static class AdaptCommand
             "Adapts a model to one hospital's patients, compares the federated, local and adapted models by "
                 + "cross-validation, and recommends one. It needs no hub and sends nothing.",
             "fedactors adapt out/leukaemia --data our-patients.csv --out out/ours")
-        { result, data, query, participant, output, force };
+        { result, data, query, timeZone, participant, output, force };
         command.SetAction((parsed, cancellationToken) =>
         {
             var origin = parsed.GetValue(result)!;
             var path = parsed.GetValue(output)!;
             var model = AdaptationFolder.ReadModel(origin);
             var folder = new AdaptationFolder(path, parsed.GetValue(force));
-            var patients = DataCommands.Predict(
-                model, parsed.GetValue(data) ?? [], parsed.GetValue(query), readsTarget: true, cancellationToken);
+            var patients = DataCommands.Predict(model, parsed.GetValue(data) ?? [], parsed.GetValue(query),
+                parsed.GetValue(timeZone), readsTarget: true, cancellationToken);
             terminal.WriteNotes(patients.Notes);
 
             var summary = folder.Adapt(model, patients, parsed.GetValue(participant));

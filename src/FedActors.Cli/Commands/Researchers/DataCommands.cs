@@ -31,10 +31,11 @@ internal static class DataCommands
     {
         var files = new Argument<string[]>("FILE")
         {
-            Description = "CSV, Parquet or JSON files, or a folder of them. All must have the same columns.",
+            Description = "CSV, Excel, Parquet or JSON files, or a folder of them. All must have the same columns.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var query = CreateQueryOption();
+        var timeZone = CreateTimeZoneOption();
         var draftPath = Optional<string?>("--write", "JOB.conf", "Drafts a job and, beside it, a dictionary.");
         var target = Optional<string?>("--target", "COLUMN",
             "With --write: the outcome. Use COLUMN=VALUE to specify which value is the event.");
@@ -45,16 +46,15 @@ internal static class DataCommands
             "Describes each column of a table: its contents, missing values, range and anything suspicious.",
             "fedactors data describe patients.csv --write job.conf --target died")
         {
-            files, query, draftPath, target, time, force,
+            files, query, timeZone, draftPath, target, time, force,
         };
         command.SetAction((parsed, cancellationToken) =>
         {
             if (parsed.GetValue(draftPath) is null && (parsed.GetValue(target) ?? parsed.GetValue(time)) is not null)
                 throw new FaultException(new Fault(InputFaults.Usage,
                     "--target and --time have no effect without --write.", "command line", "Add --write JOB.conf."));
-            var profile = new TableProfile(parsed.GetValue(files) ?? [], parsed.GetValue(query), cancellationToken);
-            if (profile.MissingMarkersNotice is { } notice)
-                terminal.ProgressText.WriteLine(notice);
+            var profile = new TableProfile(
+                parsed.GetValue(files) ?? [], parsed.GetValue(query), cancellationToken, parsed.GetValue(timeZone));
             var table = profile.Table;
             terminal.WriteNotes(table.Notes);
             var profiles = profile.ListProfiles();
@@ -92,9 +92,10 @@ internal static class DataCommands
     {
         var result = CreateResultArgument();
         var data = Optional<string[]>("--data", "FILE",
-            "The new patients: CSV, Parquet or JSON. They need the model's columns, but not the target. A second "
-                + "--data specifies their image folder.");
+            "The new patients: CSV, Excel, Parquet or JSON. They need the model's columns, but not the target. A "
+                + "second --data specifies their image folder.");
         var query = CreateQueryOption();
+        var timeZone = CreateTimeZoneOption();
         var output = Optional<string?>("--out", "FILE.csv", "The file for the result. Default: standard output.");
         var report = Optional<string?>("--report", "PAGE.html",
             "Also writes a page showing the images on which the model is right, wrong or unsure. The table must "
@@ -105,7 +106,7 @@ internal static class DataCommands
             "Applies a trained model to new patients and outputs their table with an extra column, prediction. It "
             + "contains the probability, value or class, or the risk up to the model's last time point.",
             "fedactors predict out/breast-tumour --data new.csv --out answers.csv")
-        { result, data, query, output, report, force };
+        { result, data, query, timeZone, output, report, force };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var model = ResultFolder.ReadModel(parsed.GetValue(result)!);
@@ -114,8 +115,8 @@ internal static class DataCommands
             if (reportPath is not null && model.Metadata.Network?.Mask is not null)
                 throw new FaultException(new Fault(InputFaults.Usage, "The page cannot show masks.", report.Name,
                     "Remove the option. --out FILE.csv also writes the masks."));
-            var predictor = Predict(
-                model, dataPaths, parsed.GetValue(query), readsTarget: reportPath is not null, cancellationToken);
+            var predictor = Predict(model, dataPaths, parsed.GetValue(query), parsed.GetValue(timeZone),
+                readsTarget: reportPath is not null, cancellationToken);
             var path = parsed.GetValue(output);
             if (path is not null)
                 predictor.RequireOwn(path, parsed.GetValue(force));
@@ -163,16 +164,18 @@ internal static class DataCommands
         }, ResultJson.Indented);
     }
 
-    // Images are searched in the given folders, then beside the table files, then in the current folder.
     /// <summary>Applies a model to the patients that the options <c>--data</c> and <c>--query</c> specify.</summary>
     /// <param name="dataPaths">Tables, and folders of images.</param>
     /// <param name="readsTarget">Whether the caller also needs the true outcomes.</param>
-    public static TablePredictor Predict(
-        TrainedModel model, string[] dataPaths, string? query, bool readsTarget, CancellationToken cancellationToken)
+    public static TablePredictor Predict(TrainedModel model, string[] dataPaths, string? query, string? timeZone,
+        bool readsTarget, CancellationToken cancellationToken)
     {
+        // Beside a table or a query, a folder holds the images.
         var mayHaveImages = readsTarget || !model.Design.Files.IsEmpty;
-        var files = Array.FindAll(dataPaths, path => !(mayHaveImages && Directory.Exists(path)));
-        var source = TableFiles.ChooseSource(files, query);
+        var hasTable = query is not null || !dataPaths.All(Directory.Exists);
+        string[] files =
+            [.. dataPaths.Where(path => !(mayHaveImages && hasTable && Directory.Exists(path))).SelectMany(TableFiles.List)];
+        var source = TableFiles.ChooseSource(files, query, timeZone);
         if (model.Metadata.Network is not null)
             source = source with { Folders = ListImageFolders(dataPaths) };
         return new TablePredictor(model, source, files, readsTarget, cancellationToken);
@@ -193,4 +196,7 @@ internal static class DataCommands
 
     public static Option<string?> CreateQueryOption() => Optional<string?>("--query", "SQL",
         "A DuckDB SQL query to use instead of a file. It can read files: SELECT * FROM 'patients.csv'.");
+
+    public static Option<string?> CreateTimeZoneOption() => Optional<string?>("--time-zone", "ZONE",
+        "The zone in which --query sees times with an offset, such as Europe/Berlin.");
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Numerics;
 using FedActors.Core.Results;
 using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation.Measures;
@@ -112,6 +113,17 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
                 + "have Wilson intervals.");
     }
 
+    /// <summary>The mean predicted risk, with each patient in the middle of their bin.</summary>
+    internal double AverageRisks(double[] histogram) => Enumerable.Range(0, Bins)
+        .Sum(bin => (histogram[bin] + histogram[Bins + bin]) / (1 + PortableMath.Exp(-GetLogit(bin + 0.5))))
+        / histogram.Sum();
+
+    private double GetLogit(double bin)
+    {
+        var position = 2.0 * bin / Bins - 1;
+        return Logits.Mean + Scale * position / (1 - Math.Abs(position));
+    }
+
     protected override double Standardize(double probability) => (Logit(probability) - Logits.Mean) / Scale;
 
     private static double CountMistakes(RatioSums correctRate) =>
@@ -162,8 +174,7 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
         var bin = 0;
         for (var trueNegatives = 0.0; bin < Bins && trueNegatives < requiredNegatives; bin++)
             trueNegatives += histogram[bin];
-        var position = 2.0 * bin / Bins - 1;
-        var edge = 1 / (1 + Math.Exp(-Logits.Mean - Scale * position / (1 - Math.Abs(position))));
+        var edge = 1 / (1 + Math.Exp(-GetLogit(bin)));
         return [goal.Threshold, 0.5, Math.Ceiling(edge * 1e4) / 1e4];
     }
 

@@ -21,8 +21,9 @@ public static class MetricWarnings
     /// <summary>Warns if all risks are too high or too low. The AUROC does not show that.</summary>
     /// <param name="noise">The standard deviation that noise adds to their difference; 0 for exact sums.</param>
     /// <param name="ofClass">Follows the words "mean predicted risk".</param>
-    public static JobResult WarnOfBias(
-        JobResult result, EvaluatedMetrics metrics, double patients, double noise = 0, string ofClass = "")
+    /// <param name="loss">The name of the job's own loss; null if it has none.</param>
+    public static JobResult WarnOfBias(JobResult result, EvaluatedMetrics metrics, double patients, double noise = 0,
+        string ofClass = "", string? loss = null)
     {
         if (metrics is not { PredictedRisk: { } predicted, ObservedRisk: { } observed })
             return result;
@@ -33,6 +34,8 @@ public static class MetricWarnings
         if (Math.Abs(predicted - observed) <= tolerated)
             return result;
         var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train for more rounds.";
+        if (loss is not null)
+            remedy = $"The job's own loss, {loss}, can shift them. For calibrated risks, train with the default loss.";
         return result.Warn(AnalysisFaults.ModelDoubtful,
             Invariant($"The mean predicted risk{ofClass} is {100 * predicted:0.0}%, but the observed risk is ")
             + Invariant($"{100 * observed:0.0}%. Do not use the probabilities. {remedy}"));
