@@ -67,9 +67,8 @@ def normalize(frame: Any) -> pd.DataFrame:
     if not isinstance(frame, pd.DataFrame) and hasattr(frame, "to_pandas"):
         frame = frame.to_pandas()
     if not isinstance(frame, pd.DataFrame):
-        raise TypeError(
-            f"The patients must be a pandas.DataFrame, a polars.DataFrame or a pyarrow.Table, not a {type(frame).__name__}."
-        )
+        kinds = "a pandas.DataFrame, a polars.DataFrame or a pyarrow.Table"
+        raise TypeError(f"The patients must be {kinds}, not a {type(frame).__name__}.")
     plain = frame.copy(deep=False)
     names = {str(name).lower() for name in frame.columns}
     for level, name in enumerate(frame.index.names):

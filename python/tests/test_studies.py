@@ -253,6 +253,22 @@ class SimulationTests(unittest.TestCase):
         self.assertAlmostEqual(fit.params.iloc[0], np.mean(rows[9::2] % 7) + 0.5)
         self.assertIn("Male vs Female", str(fit.summary()))
 
+    def test_a_named_index_is_a_column(self) -> None:
+        visits = self.frame.loc[self.frame.index.repeat(3)].rename_axis("person").set_index("centre", append=True)
+
+        fit = fa.simulation(visits, "centre", "person", out=self.folder).glm("sick ~ arm", family="binomial")
+
+        self.assertEqual(fit.json["patients"]["used"], 80)
+        self.assertAlmostEqual(math.exp(fit.params["armnew"]), 9, places=5)
+        self.assertTrue(fit.predict(visits).index.equals(visits.index))
+
+    def test_a_table_of_polars_or_arrow_is_converted(self) -> None:
+        table = mock.Mock(spec=["to_pandas"], to_pandas=lambda: self.frame)
+
+        fit = fa.simulation(table, hospital="centre", out=self.folder).glm("sick ~ arm", family="binomial")
+
+        self.assertAlmostEqual(fit.predict(table).iloc[0], 0.25, places=5)
+
     def test_an_ordinal_outcome_needs_an_order_that_a_person_gave(self) -> None:
         pain = pd.Categorical(np.array(["mild", "none", "severe"])[np.arange(80) // 3 % 3])
         with self.assertRaisesRegex(fa.JobError, "only sorted alphabetically"):

@@ -12,6 +12,7 @@ public sealed class BenchmarkTests
 {
     [TestCase("noisyRatio", "training --model logistic-regression --dp")]
     [TestCase("clientsPerCpuSecond", "simulation --hospitals 20 --rounds 2 --model mlp")]
+    [TestCase("sampledCpuSeconds", "read --rows 20000 --repeats 1")]
     [TestCase("floorCpuSeconds", "regression --rows 1000 --repeats 1")]
     [Category("Slow")]
     public async Task A_benchmark_prints_its_figures_as_json(string figure, string command)

@@ -15,7 +15,7 @@ internal static class BenchmarkCommands
     public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
 
     public static IReadOnlyList<Benchmark> All { get; } =
-        [Feed(), Network(), Notebook(), Regression(), Round(), Simulation(), Training(), SecureSum()];
+        [Feed(), Network(), Notebook(), Read(), Regression(), Round(), Simulation(), Training(), SecureSum()];
 
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
@@ -80,6 +80,15 @@ internal static class BenchmarkCommands
             "--calls 100", [calls, noise],
             async (parsed, cancellationToken) =>
                 await new NotebookBench(parsed.GetValue(calls), parsed.GetValue(noise)).RunAsync(cancellationToken));
+    }
+
+    private static Benchmark Read()
+    {
+        var rows = Count("--rows", "N", "Number of rows, with 22 cells each.", 1_000_000, 1000, 100_000_000);
+        var repeats = CountRepeats();
+        return new Benchmark(
+            "read", "Measures how long it takes to read and check a CSV file.", "--rows 1000000", [rows, repeats],
+            async (parsed, _) => await ReadBench.RunAsync(parsed.GetValue(rows), parsed.GetValue(repeats)));
     }
 
     private static Benchmark Regression()

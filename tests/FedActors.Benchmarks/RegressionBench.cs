@@ -24,8 +24,7 @@ internal static class RegressionBench
         Programs.InFolderAsync(folder =>
         {
             var names = MadeUpTraining.NameFeatures(Inputs);
-            File.WriteAllLines(
-                Path.Combine(folder, "patients.csv"), DrawRows(rows).Prepend($"hospital,y,{string.Join(',', names)}"));
+            WritePatients(folder, rows);
             File.WriteAllText(Path.Combine(folder, "job.conf"), $$"""
                 job {
                   name = bench, analysis = regression, family = binomial
@@ -36,6 +35,15 @@ internal static class RegressionBench
             return Repeats.TakeMedianAsync(
                 repeats, () => MeasureAsync(folder, rows, cancellationToken), cost => cost.Ratio);
         });
+
+    /// <returns>The path of the file.</returns>
+    public static string WritePatients(string folder, int rows)
+    {
+        var path = Path.Combine(folder, "patients.csv");
+        var header = $"hospital,y,{string.Join(',', MadeUpTraining.NameFeatures(Inputs))}";
+        File.WriteAllLines(path, DrawRows(rows).Prepend(header));
+        return path;
+    }
 
     private static async Task<RegressionCost> MeasureAsync(string folder, int rows, CancellationToken cancellationToken)
     {

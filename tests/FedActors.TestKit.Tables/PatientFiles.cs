@@ -42,15 +42,19 @@ public sealed class PatientFiles : IDisposable
         const string Relations = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
         using var zip = ZipFile.Open(Path.Combine(Folder, name), ZipArchiveMode.Create);
         var list = sheets.Select((sheet, k) => $"<sheet name='{sheet.Name}' sheetId='{k + 1}' r:id='s{k}'/>");
-        Add("workbook.xml", $"<workbook {Main} xmlns:r='{Relations}'><sheets>{string.Concat(list)}</sheets></workbook>");
-        var links = sheets.Select((_, k) => $"<Relationship Id='s{k}' Type='{Relations}/worksheet' Target='s{k}.xml'/>");
+        Add("workbook.xml",
+            $"<workbook {Main} xmlns:r='{Relations}'><sheets>{string.Concat(list)}</sheets></workbook>");
+        var links =
+            sheets.Select((_, k) => $"<Relationship Id='s{k}' Type='{Relations}/worksheet' Target='s{k}.xml'/>");
         Add("_rels/workbook.xml.rels",
-            $"<Relationships xmlns='http://schemas.openxmlformats.org/package/2006/relationships'>{string.Concat(links)}"
+            "<Relationships xmlns='http://schemas.openxmlformats.org/package/2006/relationships'>"
+                + string.Concat(links)
                 + $"<Relationship Id='f' Type='{Relations}/styles' Target='styles.xml'/></Relationships>");
         Add("styles.xml", $"<styleSheet {Main}><cellXfs><xf numFmtId='0'/><xf numFmtId='14'/></cellXfs></styleSheet>");
         foreach (var (k, sheet) in sheets.Index())
         {
-            var rows = sheet.Rows.Split('\n').Select(row => $"<row>{string.Concat(row.Split(',').Select(ToCell))}</row>");
+            var rows = sheet.Rows.Split('\n')
+                .Select(row => $"<row>{string.Concat(row.Split(',').Select(ToCell))}</row>");
             Add($"s{k}.xml", $"<worksheet {Main}><sheetData>{string.Concat(rows)}</sheetData></worksheet>");
         }
 

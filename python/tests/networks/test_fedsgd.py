@@ -55,6 +55,20 @@ class FedSgdTests(SimulationCase):
                 schedule.step()
         torch.testing.assert_close(fit.state_dict(), net.state_dict(), rtol=1e-4, atol=2e-6)
 
+    def test_a_weighted_loss_has_the_mean_predicted_risk_as_its_threshold(self):
+        frame = pd.DataFrame({"hospital": np.arange(1500) % 3, "x": self.random.normal(size=1500).round(2)})
+        frame["sick"] = self.random.logistic(size=1500) < 1.2 * frame.x - 3
+        loss = nn.BCEWithLogitsLoss(pos_weight=torch.tensor([15.0]))
+        training = {"algorithm": "fedsgd", "rounds": 15, "learning-rate": 0.3}
+
+        fit = fa.simulation(frame).train("sick", model=nn.Linear(1, 1), inputs=["x"], loss=loss, training=training)
+
+        threshold = fit.json["model"]["threshold"]
+        self.assertAlmostEqual(threshold, fit.json["metrics"]["predictedRisk"], delta=0.006)
+        self.assertGreater(fit.metrics["specificity"], 0.4)
+        self.assertIn("own loss, BCEWithLogitsLoss(pos_weight=15)", " ".join(fit.warnings))
+        self.assertIn("trained with the job's own loss, BCEWithLogitsLoss(pos_weight=15)", fit.methods)
+
     def test_full_batches_give_the_weights_of_adamw_even_for_tiny_gradients(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(sick=self.random.random(100) < 0.4)
         self.net[3].weight.data *= 1e-5  # the first layer's gradients are then near 1e-7

@@ -49,3 +49,14 @@ test_that("the log link of a yes or no names the regression that gives risk rati
   fit <- fa_glm(fell ~ bmi, family = poisson, errors = "hc0", study = simulate(plain))
   expect_equal(coef(fit), coef(glm(fell ~ bmi, poisson, plain)), tolerance = 1e-6)
 })
+
+test_that("an integer64 column keeps its values in a session that has not loaded bit64", {
+  skip_if_not(nzchar(system.file(package = "bit64")))
+  # The bits of a small whole number are those of a tiny double.
+  long <- plain
+  long$year <- structure(plain$year * 2^-1074, class = "integer64")
+
+  fit <- fa_glm(fell ~ year, binomial, simulate(long))
+
+  expect_equal(coef(fit), coef(glm(fell ~ year, binomial, plain, epsilon = 1e-14)), tolerance = 1e-5)
+})

@@ -58,8 +58,8 @@ public static class DataFaults
     public static readonly FaultNumber QueryFailed = new(2050, ExitCode.BadInput);
 
     /// <summary>The query uses times that have an offset from UTC, such as <c>2024-03-01T23:30:00-06:00</c> or a
-    /// <c>timestamptz</c> column. Their hour and day depend on a time zone, which FedActors never takes from the machine
-    /// or the database server.</summary>
+    /// <c>timestamptz</c> column. Their hour and day depend on a time zone, which FedActors never takes from the
+    /// machine or the database server.</summary>
     /// <remedy>Add the hospital's zone beside the query, as in <c>time-zone = "America/Chicago"</c>. With
     /// <c>--query</c>, pass <c>--time-zone</c>.</remedy>
     public static readonly FaultNumber TimeZoneMissing = new(2051, ExitCode.BadInput);

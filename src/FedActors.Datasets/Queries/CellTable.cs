@@ -164,6 +164,11 @@ internal sealed class CellTable(
         if (type != Text)
             return Convert(field, cells, type);
         NoteComparedMarkers(name, cells);
+        // One word among numbers must not turn another row's NA into a value.
+        var markers = cells.Markers.Where(ColumnChecks.IsMissingMark).ToList();
+        var hasNumbers = cells.Has(Integer | DecimalPoint | DecimalComma | PointAndThree);
+        if (declared is null && hasNumbers && !HandlesText(name))
+            field = field with { Value = WithoutMarkers(value, markers, value) };
         var isReached = Uses.IsUsed(name) || Uses.HasStar && !context.IsCopied(name);
         return (field with { HoldsDates = isReached && cells.HasOnly(Dates) }).Read(context);
     }
@@ -189,10 +194,14 @@ internal sealed class CellTable(
         {
             context.Suspects.Add(() => field.FindNumberFault(context));
         }
-        if (cells.Markers.Count > 0)
-            value = $"if({field.Value} IN ({string.Join(", ", cells.Markers.Select(Sql.Text))}), NULL, {value})";
-        return $"CAST({value} AS {type})";
+        return $"CAST({WithoutMarkers(field.Value, [.. cells.Markers], value)} AS {type})";
     }
+
+    private static string WithoutMarkers(string cell, List<string> markers, string value) =>
+        markers.Count == 0 ? value : $"if({cell} IN ({string.Join(", ", markers.Select(Sql.Text))}), NULL, {value})";
+
+    private bool HandlesText(string name) =>
+        Uses.IsGivenToTextFunction(name) || Uses.IsComparedWithWord(name) || KeepsSpelling(name);
 
     private string ChooseType(string name, CellSpellings cells)
     {
@@ -208,7 +217,7 @@ internal sealed class CellTable(
     // A query that deals with markers, commas or dates itself gets them as they are written. So do codes.
     private bool NeedsText(string name, CellSpellings cells, string type)
     {
-        var handlesText = Uses.IsGivenToTextFunction(name) || Uses.IsComparedWithWord(name) || KeepsSpelling(name);
+        var handlesText = HandlesText(name);
         var hasSeparators = cells.Has(DecimalComma | ThousandsCommas | ThousandsPoints)
             && !options.Has("decimal_separator", "thousands");
         if (handlesText && (cells.Markers.Count > 0 || hasSeparators))

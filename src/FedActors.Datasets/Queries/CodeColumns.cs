@@ -80,8 +80,8 @@ internal sealed class CodeColumns(QueryContext context)
                 continue;
             // unnest makes a row of each entry of a list, or a column of each field of a structure.
             var inner = $"(SELECT unnest({column}) AS {column} FROM {table})";
-            CheckTexts(
-                inner, SqlStatements.TryGetColumnTypes(context.Connection, $"FROM {inner}"), [.. parents, name], isStructure);
+            var innerTypes = SqlStatements.TryGetColumnTypes(context.Connection, $"FROM {inner}");
+            CheckTexts(inner, innerTypes, [.. parents, name], isStructure);
         }
     }
 
@@ -122,7 +122,8 @@ internal sealed class CodeColumns(QueryContext context)
         if (!_uses.IsRanked(field.Name) || _uses.IsConverted(field.Name) || !context.IsTrue($"""
             SELECT 2 * count(number) > count(*)
                 AND (count(number) < count(*) OR list(number ORDER BY word) <> list(number ORDER BY number))
-            FROM (SELECT word, try_cast(replace(split_part(ltrim(word, '<>=≤≥ '), ' ', 1), ',', '.') AS DOUBLE) AS number
+            FROM (SELECT word,
+                         try_cast(replace(split_part(ltrim(word, '<>=≤≥ '), ' ', 1), ',', '.') AS DOUBLE) AS number
                   FROM (SELECT DISTINCT {field.Value} AS word FROM {field.Table}) WHERE word IS NOT NULL)
             """))
             return;

@@ -150,7 +150,7 @@ internal sealed partial class ColumnUses
     /// <summary>Whether the column is inside a TRY_CAST, which makes other values missing.</summary>
     public bool IsTried(string column) => GetNameAndAliases(column).Overlaps(_tried);
 
-    /// <summary>Whether the query looks at the spelling of the column: for signs such as &lt;, its length or parts.</summary>
+    /// <summary>Whether the query looks at the column's length or parts, or for signs such as &lt;.</summary>
     public bool InspectsText(string column) => GetNameAndAliases(column).Overlaps(_inspected);
 
     /// <summary>Whether the query computes with a JSON field, but never takes the value out of its quotes.</summary>
@@ -345,7 +345,8 @@ internal sealed partial class ColumnUses
         _arguments.AddRange(operands.SelectMany(GetColumnsOrField).Select(column => (column, function)));
         if (part.Text("try_cast") == "true" || part.Text("type") == "OPERATOR_TRY")
             _tried.AddRange(ListColumnsInside(part));
-        if (texts.Exists(text => text.AsSpan().ContainsAny("<>≤≥")) || function is ['r', 'e', 'g', ..] or "substring" or "length")
+        var looksForLimits = texts.Exists(text => text.AsSpan().ContainsAny("<>≤≥"));
+        if (looksForLimits || function is "substring" or "length" or "regexp_extract" or "regexp_replace")
             _inspected.AddRange(ListColumnsInside(part));
         if (function is "strptime" or "try_strptime")
             _parseFormats.AddRange(
@@ -449,7 +450,8 @@ internal sealed partial class ColumnUses
             ? $"{constant["value"]}"
             : null;
 
-    [GeneratedRegex("^(date_?(diff|sub|part|trunc|add)|(iso)?year|quarter|month|week|day|hour|minute|age$|epoch$|strftime)")]
+    [GeneratedRegex("^(date_?(diff|sub|part|trunc|add)|(iso)?year|quarter|month|week|day|hour|minute"
+        + "|age$|epoch$|strftime)")]
     private static partial Regex DateFunctionPattern();
 
     [GeneratedRegex("^(!?~~|regexp_|str(ing)?_|(try_)?strptime|substr|split|[lr]?trim|[lr]pad|(starts|ends)_with"

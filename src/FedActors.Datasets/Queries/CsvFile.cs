@@ -128,7 +128,7 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
             var surplus = batch.Column(width);
             isIrregular |= batch.Column(width - 1).NullCount > 0 || surplus.NullCount < batch.Length;
             if (surplus.NullCount < batch.Length)
-                longRow ??= row + scan.ListFilledRows(batch).Cast<int?>().FirstOrDefault(k => surplus.IsValid(k!.Value));
+                longRow ??= scan.ListFilledRows(batch).Where(surplus.IsValid).Min(index => (long?)row + index);
         });
         // Padding also hides a quote that is never closed. Without it, DuckDB names the line and the cause.
         if (isIrregular)
@@ -139,7 +139,7 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
         }
         var reading = $"{strictness}, ignore_errors = {CheckRejectedLines()}, nullstr = [''{markers}]";
         if (longRow is not null && !options.Has("ignore_errors", "strict_mode"))
-            throw DescribeLength(Invariant($"Row {longRow + 1:#,0}"), width + 1, width);
+            throw DescribeLength(Invariant($"Row {longRow + 1:#,0}"), width + 1, $"{width}");
         // DuckDB can lose its place among the skipped lines without an error.
         if (!beginsRight && (scan.LastRows.Count == 0 || !options.Has("ignore_errors")))
             throw Explain(InvalidState, line: "");
@@ -163,7 +163,8 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
         {
             var hasEscapes = text.Contains("\\\"", StringComparison.Ordinal) && !options.Has("escape");
             // DuckDB does not accept another kind of line end after a closing quote.
-            if (message.Contains(OpenQuote, StringComparison.Ordinal) && !QuotedPattern().Replace(text, "").Contains('"'))
+            var hasStrayQuote = QuotedPattern().Replace(text, "").Contains('"', StringComparison.Ordinal);
+            if (!hasStrayQuote && message.Contains(OpenQuote, StringComparison.Ordinal))
                 message = InvalidState;
             throw Explain(hasEscapes ? OpenQuote : message, line);
         }
@@ -181,7 +182,8 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
                     "Save all files in UTF-8, and remove the option encoding.");
             if (!bytes.ContainsAny("\r\n"u8))
                 continue;
-            foreach (var row in Enumerable.Range(0, cells.Length).Where(row => cells.GetBytes(row).ContainsAny("\r\n"u8)))
+            var rows = Enumerable.Range(0, cells.Length).Where(row => cells.GetBytes(row).ContainsAny("\r\n"u8));
+            foreach (var row in rows)
                 CheckLineBreaks(cells.GetString(row), firstRow + row, column, perRow: width - 1);
         }
     }
@@ -213,11 +215,11 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
                 "Remove the stray quote, or declare the format in read_csv('FILE', ...). If no cell needs quotes: "
                     + "quote = ''. For quotes written as \\\": escape = '\\'. For spaces between cells: delim = ' '.");
         if (CellCountPattern().Match(message) is { Success: true, Groups: [_, var expected, var found] })
-            return DescribeLength($"Line {line}", int.Parse(found.Value, provider: null), int.Parse(expected.Value, provider: null));
+            return DescribeLength($"Line {line}", int.Parse(found.Value, provider: null), expected.Value);
         return QueryFaults.Of(message, context.Source);
     }
 
-    private FaultException DescribeLength(string place, int cells, int columns) => context.Refuse(
+    private FaultException DescribeLength(string place, int cells, string columns) => context.Refuse(
         $"{place} of {_name} has {NumberText.Plural(cells, "cell")}, but the table has {columns}.",
         $"Correct or delete it. Text that contains '{_separator}' needs double quotes. To leave out all such lines, "
             + "write read_csv('FILE', ignore_errors = true). For another separator: delim = ';'. For single quotes: "

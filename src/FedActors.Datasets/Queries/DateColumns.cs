@@ -34,8 +34,8 @@ internal sealed class DateColumns(QueryContext context, TextField field)
                 Describe((field with { Value = value }).ListExamples(context, "try_cast(word AS TIMESTAMP) IS NULL")));
     }
 
-    /// <summary>The SQL of the field as dates. If the query or some values need text, the dates become ISO text instead.
-    /// Null if the field stays as it is.</summary>
+    /// <summary>The SQL of the field as dates. If the query or some values need text, the dates become ISO text
+    /// instead. Null if the field stays as it is.</summary>
     /// <exception cref="FaultException">The query uses the dates, and they have two readings.</exception>
     public string? Convert()
     {
@@ -68,7 +68,8 @@ internal sealed class DateColumns(QueryContext context, TextField field)
         var monthFirst = ListFormats(dates, FindDeclaredOrder() ?? MonthFirst);
         // For each file: whether a value fits only the first order, only the second, both with two results, or neither.
         var files = context.ListRows($"""
-            SELECT count_if(a NOTNULL AND b ISNULL) > 0, count_if(a ISNULL AND b NOTNULL) > 0, count(*) FILTER (a <> b) > 0,
+            SELECT count_if(a NOTNULL AND b ISNULL) > 0, count_if(a ISNULL AND b NOTNULL) > 0,
+                   count(*) FILTER (a <> b) > 0,
                    count(*) FILTER (coalesce(a, b) ISNULL AND word NOT IN ({string.Join(", ", markers)})) > 0
             FROM (SELECT {TextField.FileColumn}, trim({field.Value}) AS word,
                          {Parse(dayFirst)} AS a, {Parse(monthFirst)} AS b FROM {field.Table})
@@ -90,7 +91,11 @@ internal sealed class DateColumns(QueryContext context, TextField field)
         return text;
     }
 
-    private string? Refuse(List<string> values) => _isUsed ? throw new FaultException(Describe(values)) : null;
+    private string? Refuse(List<string> values)
+    {
+        var isCode = _uses.IsCast(field.Name, isNumber: false) && !_uses.MayBeDate(field.Name);
+        return _isUsed && !isCode ? throw new FaultException(Describe(values)) : null;
+    }
 
     private Fault Describe(List<string> values) =>
         context.Describe(field, ValueAdvice.Choose(field.Name, values, field.Reference.Reader))
@@ -103,11 +108,11 @@ internal sealed class DateColumns(QueryContext context, TextField field)
         ORDER BY count(*) DESC, 1 LIMIT {{MaxShapes}}
         """);
 
-    private string? FindDeclaredOrder() => _declared.Select(format => format.Replace("-", "", StringComparison.Ordinal) switch
+    private string? FindDeclaredOrder() => _declared.Select(format => format.TrimStart('%', '-') switch
     {
-        ['%', 'd', ..] => DayFirst,
-        ['%', 'm', ..] => MonthFirst,
-        ['%', 'y', ..] => YearFirst,
+        ['d', ..] => DayFirst,
+        ['m', ..] => MonthFirst,
+        ['y', ..] => YearFirst,
         _ => null,
     }).FirstOrDefault(order => order is not null);
 
@@ -130,12 +135,13 @@ internal sealed class DateColumns(QueryContext context, TextField field)
     private void CheckCentury(List<string> formats)
     {
         // For the name born, this matches: born - INTERVAL 100 YEARS, also after strptime(born, '...').
-        var correction = $@"(?i)(?<!\w){Regex.Escape(field.Name)}""?(\s*,\s*'[^']*'\s*\))?(::\w+)?\s*-\s*INTERVAL\s*'?100";
-        if (!formats.Exists(HasShortYearFormat)
-            || Regex.IsMatch(context.Source.Query, correction, RegexOptions.CultureInvariant))
+        var correction = $@"(?i)(?<!\w){Regex.Escape(field.Name)}""?"
+            + @"(\s*,\s*'[^']*'\s*\))?(::\w+)?\s*-\s*INTERVAL\s*'?100";
+        var shortYears = formats.FindAll(HasShortYearFormat);
+        if (shortYears.Count == 0 || Regex.IsMatch(context.Source.Query, correction, RegexOptions.CultureInvariant))
             return;
-        var future = context.ListValues($"SELECT max(day) FROM (SELECT {Parse(formats.FindAll(HasShortYearFormat))}::DATE AS day "
-            + $"FROM {field.Table}) WHERE day > current_date");
+        var future = context.ListValues(
+            $"SELECT max(day) FROM (SELECT {Parse(shortYears)}::DATE AS day FROM {field.Table}) WHERE day > today()");
         if (future.Count > 0)
             throw new FaultException(Describe(future));
     }

@@ -55,8 +55,8 @@ public sealed class DictionaryCheck(Table table, PatientSource source)
     {
         var isMissing = FindMissingValues(column, declared, ColumnChecks.IsMissingAmongNumbers);
         if (column.IsText && Enumerable.Range(0, table.Rows).Any(IsNonNumeric))
-            return new CheckedColumn(column,
-                FindViolation(column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber));
+            return new CheckedColumn(column, FindViolation(
+                column, IsNonNumeric, "is not a number", AdviseOnNonNumericValues(column), SuggestNumber));
         var numbers = column.IsText || !declared.Missing.IsEmpty
             ? ToNumberColumn(column, isMissing, column.Number)
             : column;

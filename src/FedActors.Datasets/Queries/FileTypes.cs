@@ -32,7 +32,9 @@ internal sealed partial class FileTypes(
         var replacements = types.Where(column => IsReached(column.Name))
             .Select(column => (Name: Sql.Name(column.Name), Value: Read(Field(column.Name, values), column.Type)))
             .Where(column => column.Value != column.Name).Select(column => $"{column.Value} AS {column.Name}").ToList();
-        return replacements.Count == 0 ? $"{call})" : $"(SELECT * REPLACE ({string.Join(", ", replacements)}) FROM {call}))";
+        return replacements.Count == 0
+            ? $"{call})"
+            : $"(SELECT * REPLACE ({string.Join(", ", replacements)}) FROM {call}))";
     }
 
     /// <summary>The query with plain text instead of each column of the type JSON.</summary>
@@ -84,7 +86,8 @@ internal sealed partial class FileTypes(
         foreach (var inner in SqlStatements.TryGetColumnTypes(context.Connection, $"SELECT unnest(NULL::{type})"))
         {
             var value = $"{field.Value}[{Sql.Text(inner.Name)}]";
-            if (Read(field with { Name = inner.Name, Value = value, IsNested = true }, inner.Type) is var read && read != value)
+            var read = Read(field with { Name = inner.Name, Value = value, IsNested = true }, inner.Type);
+            if (read != value)
                 updates.Add($"{Sql.Name(inner.Name)} := {read}");
         }
         return updates.Count == 0

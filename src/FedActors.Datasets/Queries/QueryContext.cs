@@ -26,8 +26,8 @@ internal sealed record QueryContext(
     public Fault Describe(TextField field, ValueAdvice advice)
     {
         var files = TruncatedList.Of([.. field.Reference.Paths.Select(path => Path.GetFileName(path))]);
-        return new Fault(
-            AnalysisFaults.ValueNotAllowed, $"In {files}, '{field.Name}' has {advice.Cause}.", Source.Where, advice.Fix);
+        var what = $"In {files}, '{field.Name}' has {advice.Cause}.";
+        return new Fault(AnalysisFaults.ValueNotAllowed, what, Source.Where, advice.Fix);
     }
 
     /// <summary>The rows of a small result. NULL is left out.</summary>

@@ -59,8 +59,10 @@ internal static class QueryFiles
 
         // One SELECT runs as it stands, so that errors name its lines. Text that is not SQL does nothing, so it can run
         // too. Everything else goes through DuckDB's query(), which refuses it.
+        if (tree.Text("error_type") == "parser")
+            return open;
         if (tree["statements"] is not (JsonArray and [{ } select]))
-            return $"{tree["error_type"]}" == "parser" ? open : open with { Text = $"FROM query({Sql.Text(withPaths)})" };
+            return open with { Text = $"FROM query({Sql.Text(withPaths)})" };
         if (select["named_param_map"] is JsonArray { Count: > 0 })
             throw new FaultException(new Fault(DataFaults.QueryFailed, "The query has a parameter, such as $1 or ?.",
                 source.Where, "Write its value into the query."));

@@ -66,7 +66,7 @@ internal sealed record TextField(string Name, string Value, string Table, FileRe
     [
         .. ListExamples(context, "try_cast(word AS DOUBLE) IS NULL AND regexp_matches(word, '^-?[0-9,]+$')"),
         .. ListExamples(context, "try_cast(replace(word, ',', '.') AS DOUBLE) IS NULL"),
-    ]);
+    ], isCast: context.Uses.IsTried(Name));
 
     /// <summary>Why the values are not numbers; null if most of them are words.</summary>
     public Fault? FindNumberFault(QueryContext context) =>

@@ -120,8 +120,8 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     public ModelPlan AsTableModel() =>
         IsProbe ? TableModels.GetValue(this, plan => plan.Network!.Probe!.PlanRegression(plan.Design)) : this;
 
-    /// <summary>Whether the decision threshold is the mean predicted risk instead of the prevalence. A loss that weights
-    /// the cases would otherwise make nearly everybody positive.</summary>
+    /// <summary>Whether the decision threshold is the mean predicted risk instead of the prevalence. A loss that
+    /// weights the cases would otherwise make nearly everybody positive.</summary>
     /// <param name="configured">The job's own threshold; null if it has none.</param>
     public bool ThresholdFollowsRisks(double? configured) =>
         configured is null && Network is { Loss: not null, Outcome: OutcomeKind.Binary };

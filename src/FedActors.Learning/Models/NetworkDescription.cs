@@ -71,8 +71,8 @@ public sealed record NetworkDescription(
     /// <summary>The trained tensor that is added to the logits of a classifier; null if it has none.</summary>
     public string? Intercepts { get; init; }
 
-    /// <summary>The name of the researcher's own loss, such as <c>BCEWithLogitsLoss(pos_weight)</c>; null for the default
-    /// one. Such a loss can shift all risks away from the prevalence.</summary>
+    /// <summary>The name of the researcher's own loss, such as <c>BCEWithLogitsLoss(pos_weight)</c>; null for the
+    /// default one. Such a loss can shift all risks away from the prevalence.</summary>
     public string? Loss { get; init; }
 
     /// <summary>Null unless only a final linear layer trains, with the default loss and without augmentation.</summary>

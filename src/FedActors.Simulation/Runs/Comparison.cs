@@ -267,7 +267,7 @@ internal sealed class Comparison : IDisposable
         return view;
     }
 
-    // With its own loss, the federated model has the threshold that the hospitals found, or else that of its risks here.
+    // With its own loss, the federated model has the threshold that the hospitals found, if they evaluated it.
     private double ChooseThreshold(JobResult result, TestPredictions test)
     {
         if (!double.IsNaN(_threshold))

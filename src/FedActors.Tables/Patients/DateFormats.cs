@@ -13,9 +13,10 @@ public static partial class DateFormats
 
     /// <summary>Matches 2024-03-31, 31.3.24, 31 Mar 2024, 31MAR2024 and March 31, 2024, each with an optional time.
     /// </summary>
-    [GeneratedRegex($@"(?i)^(?<date>\d{{4}}{Mark}(\d\d?|{Month}){Mark}\d\d?|\d\d?{Mark}\d\d?{Mark}{Year}"
+    [GeneratedRegex($@"(?i)^(?<date>\d{{4}}{Mark}(\d\d?|{Month}){Mark}\d\d?|\d\d?{Mark}[0-3]?\d{Mark}{Year}"
         + $@"|\d\d?{Mark}?{Month}{Mark}?{Year}|{Month}{Mark}\d\d?,?{Mark}{Year})"
-        + @"(?<time>(T|[ ,:]+)\d\d?:\d\d(:\d\d(\.\d+)?)?(?<half> ?[AP]M)?)?(?<offset>(?(time) ?(Z|UTC|[+-]\d\d(:?\d\d)?)|(?!)))?$")]
+        + @"(?<time>(T|[ ,:]+)\d\d?:\d\d(:\d\d(\.\d+)?)?(?<half> ?[AP]M)?)?"
+        + @"(?(time)(?<offset> ?(Z|UTC|[+-]\d\d(:?\d\d)?))?)$")]
     private static partial Regex DatePattern();
 
     [GeneratedRegex(@"(?i)\d+|[a-z]+")]

@@ -23,7 +23,9 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
     /// <summary>Chooses the advice for a column.</summary>
     /// <param name="values">Those that cannot be used as they are. None if only the column's type is wrong.</param>
     /// <param name="dateReader">The function that reads the file, if the values should be dates; else null.</param>
-    public static ValueAdvice Choose(string column, IEnumerable<string> values, string? dateReader = null)
+    /// <param name="isCast">Whether the query itself casts the column to numbers, so that it must stay text.</param>
+    public static ValueAdvice Choose(
+        string column, IEnumerable<string> values, string? dateReader = null, bool isCast = false)
     {
         List<string> offending = [.. values];
         var name = Sql.Name(column);
@@ -33,7 +35,7 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
             return new("commas that can mean decimals or thousands",
                 "Specify what a comma means: read_csv('FILE', decimal_separator = ','), or "
                     + "read_csv('FILE', thousands = ',').");
-        var repair = dateReader is null ? RepairNumbers(name, offending) : RepairDates(name, offending);
+        var repair = dateReader is null ? RepairNumbers(name, offending, isCast) : RepairDates(name, offending);
         if (repair is null)
             return new("numbers with several different units or remarks",
                 "Convert them to one unit, in the file or with CASE in the query.");
@@ -41,7 +43,7 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
             + "with the column, do this in a subquery.");
     }
 
-    private static Repair? RepairNumbers(string name, List<string> values)
+    private static Repair? RepairNumbers(string name, List<string> values, bool isCast)
     {
         var text = $"{name}::text";
         var unlimited = values.ConvertAll(value => value.TrimStart(LimitSigns.ToCharArray()));
@@ -57,7 +59,7 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
             repair = new("values such as <5, which are not missing", "To take the limit as the value",
                 units.Count > 0 ? repair.Sql : $"ltrim({text}, '{LimitSigns}')");
         var number = values.Exists(HasDecimalComma) ? $"replace({repair.Sql}, ',', '.')" : repair.Sql;
-        return repair with { Sql = $"TRY_CAST({number} AS DOUBLE)" };
+        return repair with { Sql = isCast ? number : $"TRY_CAST({number} AS DOUBLE)" };
     }
 
     private static ValueAdvice? AdviseOnFormat(List<string> values, string reader)
@@ -70,18 +72,22 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
             .Select(format => $"{reader}('FILE', {option} = {Sql.Text(format)})");
         var cause = DateFormats.HasShortYear(date) ? "dates whose years have two digits"
             : "dates that do not all show the same order of day and month";
-        return new(cause, $"Declare the format, where %d is the day and %m the month: {string.Join(", or ", calls)}.");
+        return new(cause, $"Declare the format, where %d is the day and %m the month: {string.Join(", or ", calls)}. "
+            + "If the values are codes, cast the column with ::text.");
     }
 
     private static Repair RepairDates(string name, List<string> values)
     {
         var text = $"{name}::text";
         var numbers = values.ConvertAll(Column.ParseNumber).FindAll(double.IsFinite);
-        var years = values.Where(value => DateFormats.IsDate(value) && DateTime.TryParse(value, CultureInfo.InvariantCulture, out _))
-            .Select(value => Column.ParseNumber(value[..4])).ToList();
+        // A valid date offends only by lying in the future.
+        var years = values.Where(DateFormats.IsDate)
+            .Where(value => DateTime.TryParse(value, CultureInfo.InvariantCulture, out _))
+            .Select(value => Column.ParseNumber(value[..4])).Where(year => year > 2000).ToList();
         if (years.Exists(year => year < 2100))
             return new("dates in the future, because a year with two digits does not say its century",
-                "To move them to the previous century", $"if({name} > current_date, {name} - INTERVAL 100 YEARS, {name})");
+                "To move them to the previous century",
+                $"if({name} > current_date, {name} - INTERVAL 100 YEARS, {name})");
         if (years.Count > 0)
             return new("dates far in the future, which usually stand for an open end", "To make them missing",
                 $"if(year({name}) < 2100, {name}, NULL)");

@@ -24,7 +24,7 @@ internal static class ReferenceTexts
         # dictionary = stroke.dictionary.conf
 
         # data {
-        #   # A simulation's patients: one query in DuckDB's SQL. It reads CSV, Parquet and JSON files, also
+        #   # A simulation's patients: one query in DuckDB's SQL. It reads CSV, Excel, Parquet and JSON files, also
         #   # compressed or several at once. Files are looked for in --data, then in the folder of this file. In three
         #   # quotes, the query may have several lines. query-file names a file with the query instead.
         #   # docs/research/data.md has examples.
@@ -35,6 +35,8 @@ internal static class ReferenceTexts
         #   # Declares that each row is a different person. Without this or the column patient, a simulation stops if
         #   # another column looks like a repeating ID.
         #   one-row-per-patient = true
+        #   # The IANA zone in which the query sees times with an offset. Required if it uses such times.
+        #   time-zone = "Europe/Berlin"
         #   # The expected SHA-256 of files.
         #   sha256 { "patients.csv" = "..." }
         #   # Texts for the report: its title, what label 1 means, what a row is, where the data come from.

@@ -64,6 +64,21 @@ public sealed class OrdinaryFilesTests
         Assert.That(RefusalOf("SELECT x FROM 't.csv'"), Does.Contain("'x' has"));
     }
 
+    [Test]
+    public void A_word_among_numbers_leaves_the_markers_of_other_rows_missing()
+    {
+        _files.Write("t.csv", "id,x\n1,clotted\n2,NA\n3,7\n");
+        Assert.That(List("SELECT x IS NULL FROM 't.csv'"), Is.EqualTo(new[] { "0", "1", "0" }));
+    }
+
+    [Test]
+    public void Codes_that_look_like_dates_keep_their_spelling_as_text()
+    {
+        _files.Write("t.csv", "id,x\n1,10-11-12\n");
+        Assert.That(RefusalOf("SELECT x FROM 't.csv'"), Does.Contain("::text"));
+        Assert.That(List("SELECT x::text FROM 't.csv'"), Is.EqualTo(new[] { "10-11-12" }));
+    }
+
     [TestCase("nullif(x, 'NA')::DOUBLE")]
     [TestCase("TRY_CAST(replace(x, ',', '.') AS DOUBLE)")]
     [TestCase("CASE WHEN x = 'NA' THEN NULL ELSE x::DOUBLE END")]
@@ -79,7 +94,8 @@ public sealed class OrdinaryFilesTests
     {
         _files.Export(file, "SELECT unnest(['Withdrawn', 'withdrawn', 'given', 'given']) AS consent, "
             + "unnest(['Aa', 'Aa', 'AA', 'Aa']) AS gene");
-        Assert.That(List($"SELECT gene = 'Aa' FROM '{file}' WHERE consent <> 'withdrawn'"), Is.EqualTo(new[] { "0", "1" }));
+        Assert.That(
+            List($"SELECT gene = 'Aa' FROM '{file}' WHERE consent <> 'withdrawn'"), Is.EqualTo(new[] { "0", "1" }));
     }
 
     [TestCase("male|MALE|NA", "female|male", "male|male|")]
@@ -101,7 +117,8 @@ public sealed class OrdinaryFilesTests
     {
         void Write(string note, string last) => _files.Export(file, $"""
             SELECT CASE range WHEN 0 THEN 'id,age,note' WHEN 301 THEN '{last}'
-                ELSE 'P' || range || ',50,' || CASE range WHEN 100 THEN {note} WHEN 200 THEN 'short"' ELSE 'none' END END
+                ELSE 'P' || range || ',50,'
+                    || CASE range WHEN 100 THEN {note} WHEN 200 THEN 'short"' ELSE 'none' END END
             FROM range(302)
             """, "(HEADER false, QUOTE '', DELIMITER '~')");
 
@@ -118,7 +135,8 @@ public sealed class OrdinaryFilesTests
     {
         const int Rows = 120_000;
         var note = new string('x', 70);
-        var lines = Enumerable.Range(0, Rows).Select(row => $"{row},{note}{(row > 100_000 && row % 2 == 0 ? "\n" : "\r\n")}");
+        var lines = Enumerable.Range(0, Rows)
+            .Select(row => $"{row},{note}{(row > 100_000 && row % 2 == 0 ? "\n" : "\r\n")}");
         _files.Write("t.csv", $"id,note\r\n{string.Concat(lines)}");
         Assert.That(List("SELECT count(DISTINCT id) FROM 't.csv'"), Is.EqualTo(new[] { $"{Rows}" }));
     }
@@ -146,7 +164,7 @@ public sealed class OrdinaryFilesTests
     }
 
     [Test]
-    public void A_file_with_only_a_header_is_named_whatever_the_query_computes([Values("*", "month(seen)")] string value)
+    public void A_file_with_only_a_header_is_named_in_any_query([Values("*", "month(seen)")] string value)
     {
         _files.Write("t.csv", "id,seen\n");
         Assert.That(RefusalOf($"SELECT {value} FROM 't.csv'"), Does.Contain("a header but no patients"));

@@ -271,7 +271,8 @@ public sealed class QueryFilesTests
         Assert.That(
             FaultOf("SELECT age::text, true FROM 'p.csv' JOIN 'l.csv' USING (name)").What, Does.Contain("would lose"));
         Assert.That(
-            _files.Read("SELECT age, crp FROM 'p.csv' p JOIN 'l.csv' l ON lower(p.name) = lower(ltrim(l.name, '0'))").Rows,
+            _files.Read("SELECT age, crp FROM 'p.csv' p JOIN 'l.csv' l ON lower(p.name) = lower(ltrim(l.name, '0'))")
+                .Rows,
             Is.EqualTo(2));
         Assert.That(_files.Read("FROM 'p.csv' JOIN read_csv('l.csv', types = {'name': 'VARCHAR'}) USING (name)").Rows,
             Is.EqualTo(1));

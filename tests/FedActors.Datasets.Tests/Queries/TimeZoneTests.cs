@@ -50,7 +50,7 @@ public sealed class TimeZoneTests
     }
 
     [Test]
-    public void Times_that_the_query_does_not_use_need_no_zone([Values("t.csv", "t.parquet", "t.ndjson")] string file) =>
+    public void Unused_times_need_no_zone([Values("t.csv", "t.parquet", "t.ndjson")] string file) =>
         Assert.That(_files.Read($"SELECT count(*) AS n FROM '{file}'").Columns[0].Number(0), Is.EqualTo(2));
 
     [Test]

@@ -27,8 +27,7 @@ public sealed class ValueAdviceTests
     [TestCase(Peak, "<5|9.1|187.9|>600", "5|9.1|187.9|600", "such as <5")]
     [TestCase(Peak, "< 0,5|9,1|NA|187,9", "0.5|9.1||187.9", "such as <5")]
     [TestCase(Peak, "9|12|13|clotted", "9|12|13|", "text where numbers")]
-    [TestCase("SELECT TRY_CAST(replace(x, ',', '.') AS DOUBLE) AS y FROM TABLE", "≤5|9,1|12", "5|9.1|12", "such as <5",
-        "SELECT x AS y FROM TABLE")]
+    [TestCase("SELECT TRY_CAST(replace(x, ',', '.') AS DOUBLE) AS y FROM TABLE", "≤5|9,1|12", "5|9.1|12", "such as <5")]
     [TestCase("SELECT x * 2 AS y FROM TABLE", "5 mg/l|9.1 mg/l|<3 mg/l", "5|9.1|3", "such as <5")]
     [TestCase("SELECT (x > 6)::INT AS y FROM TABLE", "5 kg|91 kg|12 kg", "5|91|12", "a unit")]
     [TestCase("SELECT x::DOUBLE AS y FROM TABLE", "5|>60|12", "5|60|12", "such as <5")]
@@ -41,17 +40,16 @@ public sealed class ValueAdviceTests
     [TestCase(Cast, "1961-04-17|1954|1948-09", "1961-04-17|1954-07-01|1948-09-15", "lack the day")]
     [TestCase("SELECT year(TRY_CAST(x AS DATE)) AS y FROM TABLE", "1961-04-17|1954", "1961-04-17|1954-07-01",
         "lack the day")]
-    public void The_advice_gives_the_result_of_the_clean_file(
-        string query, string values, string clean, string cause, string? cleanQuery = null)
+    public void The_advice_gives_the_result_of_the_clean_file(string query, string values, string clean, string cause)
     {
         Write("clean.csv", clean);
-        var expected = ListResults((cleanQuery ?? query).Replace("TABLE", "'clean.csv'"));
+        var expected = ListResults(query.Replace("replace(x, ',', '.')", "x").Replace("TABLE", "'clean.csv'"));
         foreach (var format in Formats)
         {
             Write($"t.{format}", values);
             var table = $"'t.{format}'";
             var faults = new List<Fault>();
-            while (FindFault((faults.Count > 0 ? cleanQuery ?? query : query).Replace("TABLE", table)) is { } fault)
+            while (FindFault(query.Replace("TABLE", table)) is { } fault)
             {
                 faults.Add(fault);
                 Assert.That(faults, Has.Count.LessThan(3), $"{format}: {fault}");
@@ -59,7 +57,7 @@ public sealed class ValueAdviceTests
             }
 
             Assert.That(faults.FirstOrDefault()?.What, Does.Contain(cause), format);
-            Assert.That(ListResults((cleanQuery ?? query).Replace("TABLE", table)), Is.EqualTo(expected), format);
+            Assert.That(ListResults(query.Replace("TABLE", table)), Is.EqualTo(expected), format);
         }
     }
 
@@ -97,7 +95,8 @@ public sealed class ValueAdviceTests
         var fault = FindFault(Year.Replace("TABLE", Parsed))!;
 
         Assert.That(fault.What, Does.Contain("century"));
-        Assert.That(ListResults(Year.Replace("TABLE", Follow(fault.Fix, Parsed))), Is.EqualTo(new[] { 196109, 197211 }));
+        Assert.That(
+            ListResults(Year.Replace("TABLE", Follow(fault.Fix, Parsed))), Is.EqualTo(new[] { 196109, 197211 }));
     }
 
     [Test]
@@ -113,7 +112,8 @@ public sealed class ValueAdviceTests
     }
 
     private void Write(string name, string values) => _files.Export(name,
-        $"SELECT generate_subscripts(v, 1) AS id, nullif(unnest(v), '') AS x FROM (SELECT split('{values}', '|') AS v)");
+        $"SELECT generate_subscripts(v, 1) AS id, nullif(unnest(v), '') AS x "
+            + $"FROM (SELECT split('{values}', '|') AS v)");
 
     private double[] ListResults(string query)
     {

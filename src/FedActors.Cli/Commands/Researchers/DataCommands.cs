@@ -173,8 +173,8 @@ internal static class DataCommands
         // Beside a table or a query, a folder holds the images.
         var mayHaveImages = readsTarget || !model.Design.Files.IsEmpty;
         var hasTable = query is not null || !dataPaths.All(Directory.Exists);
-        string[] files =
-            [.. dataPaths.Where(path => !(mayHaveImages && hasTable && Directory.Exists(path))).SelectMany(TableFiles.List)];
+        var tables = mayHaveImages && hasTable ? dataPaths.Where(path => !Directory.Exists(path)) : dataPaths;
+        string[] files = [.. tables.SelectMany(TableFiles.List)];
         var source = TableFiles.ChooseSource(files, query, timeZone);
         if (model.Metadata.Network is not null)
             source = source with { Folders = ListImageFolders(dataPaths) };
