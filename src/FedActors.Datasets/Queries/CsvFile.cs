@@ -36,6 +36,7 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
     private readonly string _name = Path.GetFileName(path);
     private bool _hasMixedLineEnds;
     private string _separator = ",";
+    private int _width;
 
     /// <exception cref="FaultException">FA-2050: the file is not a table.</exception>
     public CellFile Open()
@@ -110,7 +111,7 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
 
     private CellFile Scan(TableHead head, int skip, string? firstCell)
     {
-        var width = head.Names.Count;
+        var width = _width = head.Names.Count;
         var markers = string.Concat(options.List("nullstr").Except([""]).Select(text => $", {Sql.Text(text)}"));
         var strictness = _hasMixedLineEnds ? Lenient : $"strict_mode = {options.Find("strict_mode") ?? "true"}";
         var checks = $"{strictness}, store_rejects = true, nullstr = [{Absent}{markers}]";
@@ -139,7 +140,7 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
         }
         var reading = $"{strictness}, ignore_errors = {CheckRejectedLines()}, nullstr = [''{markers}]";
         if (longRow is not null && !options.Has("ignore_errors", "strict_mode"))
-            throw DescribeLength(Invariant($"Row {longRow + 1:#,0}"), width + 1, $"{width}");
+            throw DescribeLength(Invariant($"Row {longRow + 1:#,0}"), width + 1);
         // DuckDB can lose its place among the skipped lines without an error.
         if (!beginsRight && (scan.LastRows.Count == 0 || !options.Has("ignore_errors")))
             throw Explain(InvalidState, line: "");
@@ -193,7 +194,7 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
     {
         int[] counts = [.. cell.ReplaceLineEndings("\n").Split('\n').Select(line => line.Split(_separator).Length - 1)];
         var joinsRows = counts[0] == perRow - column && counts[^1] == column;
-        if (!options.Has("quote") && (joinsRows || counts[1..^1].Contains(perRow)))
+        if (!options.Has("quote") && (joinsRows || counts.AsSpan(1..^1).Contains(perRow)))
             throw context.Refuse(
                 Invariant($"In row {row + 1:#,0} of {_name}, a cell in quotes seems to contain the following rows."),
                 "Remove the stray quotes, which would swallow these patients. If no cell needs quotes, write "
@@ -214,13 +215,13 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
             return context.Refuse($"In line {line} of {_name}, a cell begins with a quote, but does not end with one.",
                 "Remove the stray quote, or declare the format in read_csv('FILE', ...). If no cell needs quotes: "
                     + "quote = ''. For quotes written as \\\": escape = '\\'. For spaces between cells: delim = ' '.");
-        if (CellCountPattern().Match(message) is { Success: true, Groups: [_, var expected, var found] })
-            return DescribeLength($"Line {line}", int.Parse(found.Value, provider: null), expected.Value);
+        if (CellCountPattern().Match(message) is { Success: true, Groups: [_, var found] })
+            return DescribeLength($"Line {line}", int.Parse(found.Value, provider: null));
         return QueryFaults.Of(message, context.Source);
     }
 
-    private FaultException DescribeLength(string place, int cells, string columns) => context.Refuse(
-        $"{place} of {_name} has {NumberText.Plural(cells, "cell")}, but the table has {columns}.",
+    private FaultException DescribeLength(string place, int cells) => context.Refuse(
+        $"{place} of {_name} has {NumberText.Plural(cells, "cell")}, but the table has {_width}.",
         $"Correct or delete it. Text that contains '{_separator}' needs double quotes. To leave out all such lines, "
             + "write read_csv('FILE', ignore_errors = true). For another separator: delim = ';'. For single quotes: "
             + "quote = ''''. For comments: comment = '#'. For R's row names: skip = 1, header = false, names = "
@@ -250,6 +251,6 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
     [GeneratedRegex(@"(?i)not (utf-8|latin-1|utf-16)")]
     private static partial Regex EncodingPattern();
 
-    [GeneratedRegex(@"Expected Number of Columns: (\d+) Found: (\d+)")]
+    [GeneratedRegex(@"Expected Number of Columns: \d+ Found: (\d+)")]
     private static partial Regex CellCountPattern();
 }

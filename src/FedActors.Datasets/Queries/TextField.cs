@@ -45,7 +45,9 @@ internal sealed record TextField(string Name, string Value, string Table, FileRe
         if (IsDeclared || words.Count == 0)
             return Value;
         var cases = words.Select(word => $"WHEN lower({word}) THEN {word}");
-        return $"CASE lower({Value}) {string.Join(' ', cases)} ELSE {Value} END";
+        if (!uses.ListComparedWords(Name).Contains(""))
+            cases = cases.Append("WHEN '' THEN NULL");
+        return $"CASE lower(trim({Value})) {string.Join(' ', cases)} ELSE {Value} END";
     }
 
     /// <summary>Some of the different values that meet a condition on <c>word</c>.</summary>

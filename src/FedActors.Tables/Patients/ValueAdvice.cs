@@ -31,14 +31,14 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
         var name = Sql.Name(column);
         if (dateReader is not null && AdviseOnFormat(offending, dateReader) is { } format)
             return format;
-        if (dateReader is null && offending.Exists(Column.HasAmbiguousComma) && !offending.Exists(HasDecimalComma))
+        if (dateReader is null && offending.Exists(HasAmbiguousComma) && !offending.Exists(HasDecimalComma))
             return new("commas that can mean decimals or thousands",
                 "Specify what a comma means: read_csv('FILE', decimal_separator = ','), or "
                     + "read_csv('FILE', thousands = ',').");
         var repair = dateReader is null ? RepairNumbers(name, offending, isCast) : RepairDates(name, offending);
         if (repair is null)
-            return new("numbers with several different units or remarks",
-                "Convert them to one unit, in the file or with CASE in the query.");
+            return new("numbers with different units, or with signs that could change their meaning",
+                "Write them as plain numbers in one unit, such as -1234.5, in the file or with CASE in the query.");
         return new(repair.Cause, $"{repair.Purpose}, write: {Sql.Replacing(column, repair.Sql)}. If the query computes "
             + "with the column, do this in a subquery.");
     }
@@ -47,9 +47,12 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
     {
         var text = $"{name}::text";
         var unlimited = values.ConvertAll(value => value.TrimStart(LimitSigns.ToCharArray()));
-        var units = unlimited.Where(value => double.IsNaN(Column.ParseNumber(value)) && value.Any(char.IsAsciiDigit))
-            .Select(value => NumberPattern().Replace(value, "", count: 1).Trim()).Distinct().ToList();
-        if (units.Count > 1 || units is [['-' or '/' or ':' or '.' or ',', ..]])
+        var others = unlimited.FindAll(value => double.IsNaN(Column.ParseNumber(value)) && value.Any(char.IsDigit));
+        var units = others.Select(value => NumberPattern().Replace(value, "", count: 1).Trim()).Distinct().ToList();
+        // Excel's #DIV/0! is a word.
+        if (others.TrueForAll(value => value is ['#', ..]))
+            units.Clear();
+        if (units.Count > 1 || !units.TrueForAll(UnitPattern().IsMatch))
             return null;
         var repair = new Repair("text where numbers are needed", "To convert it, so that words become missing", text);
         if (units.Count > 0)
@@ -105,6 +108,8 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
     private static bool HasSeveralReadings(string value) => DateFormats.HasShortYear(value) || DateFormats.IsDate(value)
         && DateFormats.GetFormat(value, DateFormats.DayFirst) != DateFormats.GetFormat(value, DateFormats.MonthFirst);
 
+    private static bool HasAmbiguousComma(string value) => Column.HasAmbiguousComma(NumberPattern().Match(value).Value);
+
     private static bool HasDecimalComma(string value) => NumberPattern().Match(value).Value is var number
         && number.Contains(',', StringComparison.Ordinal) && !Column.HasAmbiguousComma(number);
 
@@ -116,6 +121,10 @@ public sealed partial record ValueAdvice(string Cause, string Fix)
 
     [GeneratedRegex("-?[0-9]*[.,]?[0-9]+")]
     private static partial Regex NumberPattern();
+
+    // Brackets or a dash can mean a negative number, and further digits belong to the number.
+    [GeneratedRegex(@"^[\p{L}\p{Sc}%°]")]
+    private static partial Regex UnitPattern();
 
     private sealed record Repair(string Cause, string Purpose, string Sql);
 }

@@ -30,6 +30,7 @@ public sealed class ValueAdviceTests
     [TestCase("SELECT TRY_CAST(replace(x, ',', '.') AS DOUBLE) AS y FROM TABLE", "≤5|9,1|12", "5|9.1|12", "such as <5")]
     [TestCase("SELECT x * 2 AS y FROM TABLE", "5 mg/l|9.1 mg/l|<3 mg/l", "5|9.1|3", "such as <5")]
     [TestCase("SELECT (x > 6)::INT AS y FROM TABLE", "5 kg|91 kg|12 kg", "5|91|12", "a unit")]
+    [TestCase("SELECT x * 2 AS y FROM TABLE", "5|#DIV/0!|12", "5||12", "text where numbers")]
     [TestCase("SELECT x::DOUBLE AS y FROM TABLE", "5|>60|12", "5|60|12", "such as <5")]
     [TestCase(Year, "01/02/2024|03/04/2023", "2024-02-01|2023-04-03", "order of day and month")]
     [TestCase(Year, "16/09/51|04/11/72|01/02/03", "1951-09-16|1972-11-04|2003-02-01", "two digits")]
@@ -99,9 +100,13 @@ public sealed class ValueAdviceTests
             ListResults(Year.Replace("TABLE", Follow(fault.Fix, Parsed))), Is.EqualTo(new[] { 196109, 197211 }));
     }
 
-    [Test]
-    public void Numbers_in_different_units_get_no_advice_that_would_drop_the_units() => Assert.That(
-        ValueAdvice.Choose("x", ["5 mmol/l", "90 mg/dl"]).Fix, Does.Contain("one unit").And.Not.Contain("regexp"));
+    [TestCase("5 mmol/l", "90 mg/dl")]
+    [TestCase("5", "(12.5)")]
+    [TestCase("5", "12.5-")]
+    [TestCase("$5", "-$12")]
+    [TestCase("5", "1 234")]
+    public void No_advice_drops_a_unit_or_a_sign_that_matters(string one, string other) => Assert.That(
+        ValueAdvice.Choose("x", [one, other]).Fix, Does.Contain("plain numbers").And.Not.Contain("regexp"));
 
     // Takes the first option or the first query that the advice offers.
     private static string Follow(string advice, string table)
