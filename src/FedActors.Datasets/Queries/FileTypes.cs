@@ -2,6 +2,7 @@
 //      DuckDB takes the types from the first lines of JSON, and from the first Parquet file. It then rounds later
 //      decimals, and drops later columns. Our options make it look at everything. The query's own options win.
 //  Dates:    DuckDB would guess their order and forget their offsets. So it reads them as text, as from a CSV file.
+//  Texts:    DuckDB would also rewrite UUIDs and times of day, but only if every line has one. They stay text too.
 //  Mixed:    a JSON field with numbers and texts gets the type JSON, whose texts keep their quotes. Then 7 and "7" are
 //            two patients. So the quotes are removed from the query's result.
 
@@ -107,6 +108,8 @@ internal sealed partial class FileTypes(
         var description = string.Join(", ", types.Select(column => $"{Sql.Name(column.Name)} {column.Type}"));
         _dateFields.UnionWith(DateFieldPattern().Matches(description)
             .Select(date => date.Groups["name"].Value.Replace("\"\"", "\"", StringComparison.Ordinal)));
+        if (!options.Has("columns") && types.Exists(column => GuessedTextPattern().IsMatch(column.Type)))
+            return $"{call}, columns = {{{string.Join(", ", types.Where(IsField).Select(DeclareAsText))}}}";
         if (!_dateFields.Any(IsReached))
             return call + everything;
         var columns = options.Find("columns") is { } declared
@@ -115,6 +118,11 @@ internal sealed partial class FileTypes(
         var textCall = start + options.ToSql("dateformat", "timestampformat", "columns") + columns;
         return textCall + everything;
     }
+
+    private bool IsField((string Name, string Type) column) => column.Name != "filename" || !options.Has("filename");
+
+    private static string DeclareAsText((string Name, string Type) column) =>
+        $"{Sql.Text(column.Name)}: {Sql.Text(TextTypePattern().Replace(column.Type, "VARCHAR"))}";
 
     // Returns further options.
     private string CheckParquetFiles()
@@ -147,6 +155,14 @@ internal sealed partial class FileTypes(
     // A date field in a column's type description, also inside a struct: "born on" DATE, or seen TIMESTAMP.
     [GeneratedRegex("""("(?<name>([^"]|"")+)"|(?<name>\w+)) (DATE|TIMESTAMP)""")]
     private static partial Regex DateFieldPattern();
+
+    // A type in a description, and not a field of that name: the second word of STRUCT(UUID UUID[]).
+    [GeneratedRegex(@"\b(UUID|TIME)(?=$|[,)\[])")]
+    private static partial Regex GuessedTextPattern();
+
+    // The same for all types that DuckDB infers from a string.
+    [GeneratedRegex(@"\b(UUID|TIME|DATE|TIMESTAMP( WITH TIME ZONE)?)(?=$|[,)\[])")]
+    private static partial Regex TextTypePattern();
 
     // A date type that a query declares: the DATE of {'born': 'DATE'}.
     [GeneratedRegex(@"(?i)\b(DATE|DATETIME|TIMESTAMP(TZ|\s+WITH\s+TIME\s+ZONE)?)(?=\s*[,)'\[])(?!'\s*:)")]

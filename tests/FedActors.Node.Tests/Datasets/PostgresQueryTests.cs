@@ -67,6 +67,26 @@ public sealed class PostgresQueryTests
     }
 
     [Test]
+    public void The_sample_query_for_OMOP_keeps_its_patients_apart()
+    {
+        _server.CreateDatabase("sample");
+        _server.Execute("sample", """
+            CREATE TABLE person (person_id bigint, gender_concept_id int, year_of_birth int);
+            INSERT INTO person VALUES (1, 8532, 1950), (2, 8507, 1961);
+            CREATE TABLE measurement (person_id bigint, measurement_concept_id int, value_as_number numeric);
+            INSERT INTO measurement VALUES (1, 3020460, 4.5), (1, 3020460, 7.25), (2, 1, 99);
+            CREATE TABLE death AS SELECT 1 AS person_id;
+            """);
+        var query = File.ReadAllText(Path.Combine(Checkout.Root, "samples", "queries", "omop.sql"));
+        var source = SourceOf($"{query} ORDER BY age") with { Connection = _server.ConnectionString("sample") };
+
+        var table = PatientSqlQuery.Read(source with { KeepsPatientsApart = true }, PatientRoles.IsName);
+
+        Assert.That(table.Columns.Select(column => $"{column.Text(0)} {column.Text(1)}"),
+            Is.EqualTo(["2 1", "male female", "64 75", " 7.25", "0 1"]));
+    }
+
+    [Test]
     public void Numbers_with_more_digits_than_a_decimal_are_read()
     {
         var table = Read("SELECT round(1 / 3.0, 60) AS third, 'NaN'::numeric AS \"No value\", 'a' AS word; ");
