@@ -30,6 +30,7 @@ from ._networks import read_image
 from ._program import Program, Stopped
 from ._results import AdaptedModel, JobWarning, Report, Result
 from ._studies import (
+    Profile,
     Simulation,
     Study,
     amend,
@@ -37,6 +38,7 @@ from ._studies import (
     dictionary,
     dossier,
     mock,
+    profile,
     propose,
     simulation,
     study,
@@ -60,6 +62,7 @@ __all__ = [
     "AdaptedModel",
     "JobError",
     "JobWarning",
+    "Profile",
     "Report",
     "Result",
     "Simulation",
@@ -69,6 +72,7 @@ __all__ = [
     "dictionary",
     "dossier",
     "mock",
+    "profile",
     "propose",
     "simulation",
     "study",

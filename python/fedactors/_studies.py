@@ -463,17 +463,66 @@ def dictionary(dataset: str, identity: PathLike | None = None) -> dict[str, dict
     return dict(call("notebook", "dictionary", request={"dataset": dataset}, identity=identity))
 
 
-def mock(dictionary: Settings, patients: int = 1000, hospitals: int | Sequence[str] = 5) -> pd.DataFrame:
+class Profile:
+    """What the hospitals have published about a dataset. All counts contain privacy noise.
+
+    :ivar hospitals: The patients of each hospital that has released a profile, with 95% margins of error.
+    :ivar histograms: A row for each bin of each column at each hospital. The bin ``(missing)`` has the missing values.
+    :ivar findings: The columns that seem to be empty, or to have another unit or other codes, at one hospital.
+    :ivar budgets: What each hospital has left of its lifetime privacy budget.
+    """
+
+    def __init__(self, dataset: Mapping[str, Any]) -> None:
+        with optional_imports():
+            import pandas as pd
+
+        self._released = dataset["profiles"]
+        sizes = [(one["hospital"], one["patients"], one["patientsMargin"], one["taken"]) for one in self._released]
+        bins = [
+            (one["hospital"], column["name"], label, count, one["countMargin"], count / max(1, one["patients"]))
+            for one in self._released
+            for column in one["columns"]
+            for label, count in zip([*column["bins"], "(missing)"], [*column["counts"], column["missing"]])
+        ]
+        left = {one["hospital"]: one["left"] for one in dataset["budgets"]}
+        budgets = [
+            (name, one["usedShare"], one["largestJob"]["epsilon"], one["jobsOfEpsilonOne"])
+            for name, one in left.items()
+        ]
+        self.hospitals = pd.DataFrame(sizes, columns=["hospital", "patients", "margin", "released"])
+        self.histograms = pd.DataFrame(bins, columns=["hospital", "column", "bin", "count", "margin", "share"])
+        self.findings = pd.DataFrame(dataset["findings"], columns=["hospital", "column", "kind", "text"])
+        self.budgets = pd.DataFrame(budgets, columns=["hospital", "used_share", "largest_epsilon", "jobs_of_epsilon_1"])
+
+    def __repr__(self) -> str:
+        tables = [table.to_string(index=False) for table in (self.hospitals, self.budgets) if not table.empty]
+        return "\n\n".join([*tables, *self.findings["text"]]) or "No hospital has a profile or a privacy budget."
+
+
+def profile(dataset: str, identity: PathLike | None = None) -> Profile:
+    """Returns the hospitals' profiles of a dataset and their privacy budgets. This needs no study and costs nothing."""
+    return Profile(call("datasets", "show", dataset, identity=identity))
+
+
+def mock(
+    dictionary: Settings,
+    patients: int | None = None,
+    hospitals: int | Sequence[str] | None = None,
+    profile: Profile | None = None,
+) -> pd.DataFrame:
     """Generates synthetic patients from a dictionary. The columns are independent of each other.
 
-    :param hospitals: Their number, or their names.
+    :param patients: Their number. The default is that of the profile, or else 1,000.
+    :param hospitals: Their number, or their names. The default is those of the profile, or else 5.
+    :param profile: Gives each column its distribution.
     """
-    size = ["--patients", str(patients)]
+    size = [] if patients is None else ["--patients", str(patients)]
     if isinstance(hospitals, Sequence):
         size += ["--hospital-names", hospitals if isinstance(hospitals, str) else ",".join(hospitals)]
-    else:
+    elif hospitals is not None:
         size += ["--hospitals", str(hospitals)]
-    return _frames.decode(call("notebook", "mock", *size, request={"dictionary": _keep(dictionary)}))
+    request = {"dictionary": _keep(dictionary), "profiles": None if profile is None else profile._released}
+    return _frames.decode(call("notebook", "mock", *size, request=request))
 
 
 def _describe_with(

@@ -74,10 +74,40 @@ fa_dictionary <- function(dataset, identity = NULL) {
   call_program(c("notebook", "dictionary"), list(dataset = dataset), identity)
 }
 
-fa_mock <- function(dictionary, patients = 1000, hospitals = 5) {
+fa_profile <- function(dataset, identity = NULL) {
+  shown <- call_program(c("datasets", "show", dataset), identity = identity)
+  bind <- function(items, to_rows) do.call(rbind, c(list(data.frame()), lapply(items, to_rows)))
+  list_bins <- function(one) bind(one$columns, function(column) {
+    counts <- c(unlist(column$counts), column$missing)
+    data.frame(hospital = one$hospital, column = column$name, bin = c(unlist(column$bins), "(missing)"), count = counts,
+               margin = one$countMargin, share = counts / max(1, one$patients))
+  })
+  tables <- list(
+    hospitals = bind(shown$profiles, function(one) {
+      data.frame(hospital = one$hospital, patients = one$patients, margin = one$patientsMargin, released = one$taken)
+    }),
+    histograms = bind(shown$profiles, list_bins),
+    findings = bind(shown$findings, as.data.frame),
+    budgets = bind(shown$budgets, function(one) {
+      data.frame(hospital = one$hospital, used_share = one$left$usedShare,
+                 largest_epsilon = one$left$largestJob$epsilon, jobs_of_epsilon_1 = one$left$jobsOfEpsilonOne)
+    }))
+  structure(tables, released = shown$profiles, class = "fa_profile")
+}
+
+fa_mock <- function(dictionary, patients = NULL, hospitals = NULL, profile = NULL) {
   option <- if (is.character(hospitals)) "--hospital-names" else "--hospitals"
-  size <- c("--patients", format(patients, scientific = FALSE), option, paste(hospitals, collapse = ","))
-  decode_frame(call_program(c("notebook", "mock", size), list(dictionary = keep(dictionary))))
+  size <- c(if (!is.null(patients)) c("--patients", format(patients, scientific = FALSE)),
+            if (!is.null(hospitals)) c(option, paste(hospitals, collapse = ",")))
+  request <- list(dictionary = keep(dictionary))
+  request$profiles <- attr(profile, "released")
+  decode_frame(call_program(c("notebook", "mock", size), request))
+}
+
+print.fa_profile <- function(x, ...) {
+  for (table in x[c("hospitals", "budgets")]) if (nrow(table) > 0) print(table, row.names = FALSE)
+  writeLines(as.character(x$findings$text))
+  invisible(x)
 }
 
 print.fa_simulation <- function(x, ...) {

@@ -8,6 +8,7 @@
 \alias{fa_verify}
 \alias{fa_datasets}
 \alias{fa_dictionary}
+\alias{fa_profile}
 \alias{fa_mock}
 \alias{fa_unlock}
 \title{Prepare, Propose and Report a Study}
@@ -15,7 +16,8 @@
 \usage{
 fa_datasets(identity = NULL)
 fa_dictionary(dataset, identity = NULL)
-fa_mock(dictionary, patients = 1000, hospitals = 5)
+fa_profile(dataset, identity = NULL)
+fa_mock(dictionary, patients = NULL, hospitals = NULL, profile = NULL)
 fa_propose(plan, identity = NULL, out = "out")
 fa_amend(plan, reason, identity = NULL, out = "out")
 fa_write_study(plan, folder, dictionary = NULL, identity = NULL, force = FALSE)
@@ -36,7 +38,9 @@ fa_unlock(passphrase, identity = NULL)
   \item{folder}{The destination for \file{study.conf}, the dictionary, and a file for each job.}
   \item{file}{The HTML page with the facts for a data protection impact assessment.}
   \item{force}{Whether to replace files with different content.}
-  \item{patients, hospitals}{The number of synthetic patients and hospitals. \code{hospitals} can also be their names.}
+  \item{patients, hospitals}{The number of synthetic patients and hospitals. \code{hospitals} can also be their names.
+    They default to those of the profile, or else to 1,000 and 5.}
+  \item{profile}{From \code{fa_profile}. It gives each column its distribution.}
   \item{plan}{A list with all keys of the study, or a file. \code{people} defaults to you. \code{jobs} is a list, whose
     names become those of the jobs. A simulation result can stand in for its job, even where another job uses its model.
     A planned \code{fa_validate(fit)} therefore evaluates the study's own model, and requires \code{fit} to be in the
@@ -48,6 +52,8 @@ fa_unlock(passphrase, identity = NULL)
   \item{fingerprint}{The federation's fingerprint, which you obtain from its office.}
 }
 \value{
+\code{fa_profile} gives four data frames: the noisy number of patients at the \code{hospitals}, their
+\code{histograms}, the \code{findings} from comparing them, and the remaining privacy \code{budgets}.
 \code{fa_datasets}, \code{fa_mock} and \code{fa_approvals} give data frames. \code{fa_propose} and \code{fa_amend} give
 the study. \code{fa_write_study} and \code{fa_dossier} give the path of their file. \code{fa_report} runs all planned
 jobs, and gives their \code{results} and an HTML \code{page} that links to their reports. A job

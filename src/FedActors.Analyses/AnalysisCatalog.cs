@@ -128,6 +128,7 @@ public sealed class AnalysisCatalog
         {
             Revision = kind.Revision + RevisionOffset,
             Custom = custom,
+            ExcludedHospitals = ListExcludedHospitals(job),
             Sums = job.HasNoise ? ["counts of selected patients without usable values, with differential privacy"] : [],
         };
         return new AnalysisSequence(analysis, new PublicationStage(limits, (_, result) =>
@@ -136,6 +137,13 @@ public sealed class AnalysisCatalog
             result = SelectedPatients.WarnOfTrainedPatients(job, result);
             return labels.AddColumns(result, names).AddLabel(ResultRoles.Population, population);
         }));
+    }
+
+    private static ImmutableArray<string> ListExcludedHospitals(JobContext job)
+    {
+        if (!job.HasNoise || job.Settings.Hospitals is not { } hospitals)
+            return [];
+        return RowFilter.Parse(job).SelectHospitals(hospitals) is { } selected ? [.. hospitals.Except(selected)] : [];
     }
 
     private static JobResult NameSelectedHospitals(JobContext job, JobResult result)

@@ -103,9 +103,10 @@ public sealed partial class FederationClient : IDisposable
         var dictionary = await researcher.FetchColumnsAsync(Draft(new ColumnNames([])).WithoutJobs, cancellationToken);
         var columns = new ColumnNames(dictionary.Select(column => column.Name));
         var jobs = proposal.Jobs.Select(job => job.ToSource(columns)).ToList();
-        var plan = Draft(columns).Compile(dictionary, jobs, Analyses);
-        await researcher.ProposeAsync(plan, reason, cancellationToken);
-        return new Study(this, plan.Name, notes);
+        var draft = Draft(columns);
+        await researcher.ProposeAsync(
+            begun => draft.Compile(dictionary, jobs, Analyses, begun), reason, cancellationToken);
+        return new Study(this, draft.WithoutJobs.Name, notes);
 
         StudyDraft Draft(ColumnNames names) => new(proposal.ToSection(names).Keys, Hub.RequirePerson().Name);
     }

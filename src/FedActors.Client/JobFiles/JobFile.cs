@@ -73,6 +73,11 @@ public sealed class JobFile
     /// <summary>What <c>compare-with.from</c> names; null if the job has no such key.</summary>
     internal ModelFolder? Compared => _reader.AnalysisReader.ComparedModelFolder;
 
+    /// <summary>The path of the job's dictionary; null if it has none, or spells it out.</summary>
+    public string? DictionaryPath => _text.Peek(DictionaryFile.Key) is { Length: > 0 } file
+        ? System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path) ?? "", file)
+        : null;
+
     /// <summary>Whether the job has a data section, which a simulation needs.</summary>
     public bool HasData => _text.Given.HasPath("job.data");
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
+using FedActors.Core.Faults;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Datasets.Sections;
@@ -182,6 +183,8 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private PrivacyPlan CompletePrivacy(
         PrivacyPlan privacy, HoconReader section, ParticipationRules participation)
     {
+        if (privacy.Weight is not null)
+            privacy = privacy with { Epsilon = ResolveWeight(privacy, section), Weight = null };
         if (privacy.Epsilon is not null && !IsGiven("privacy.mode"))
             privacy = privacy with { Mode = PrivacyMode.PatientDistributed };
         if (privacy.IsDistributed && !IsGiven("privacy.minimum-survivors"))
@@ -194,6 +197,27 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
             section.Report(fault.Number, fault.What, fault.Where, fault.Fix);
         // Without noise the other keys have no effect, and CheckUnusedSetting deals with those that the job gives.
         return mode == PrivacyMode.Off ? new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true } : privacy;
+    }
+
+    // The plan has fixed the job's share. While the job is being planned, an override gives it.
+    private double? ResolveWeight(PrivacyPlan privacy, HoconReader section)
+    {
+        if (text.IsOverridden(BudgetShares.EpsilonKey) || section.IsFaulty("weight"))
+            return privacy.Epsilon;
+        if (privacy.Epsilon is not null)
+        {
+            section.Report(InputFaults.NotAllowedTogether, "Both epsilon and weight are set.", "weight",
+                "Set only one of them, because the weight determines epsilon.");
+            return privacy.Epsilon;
+        }
+        var planned = study?.Jobs.FirstOrDefault(job => job.Terms.Name == text.Peek("name"));
+        if (planned is not null && JobContext.Read(planned).Privacy.Epsilon is { } epsilon)
+            return epsilon;
+        section.Report(PrivacyFaults.WeightWithoutBudget,
+            "A weight is a share of a study's budget, so only a planned job can have one.", "weight",
+            "List the job in its study's jobs, or set privacy.epsilon instead. To try the job alone, add "
+                + "--set job.privacy.epsilon=1.");
+        return null;
     }
 
     // Whether a record of settings has this key, also in one of its sections.

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using FedActors.Analyses;
 using FedActors.Client.Faults;
@@ -37,6 +38,10 @@ public sealed record JobSource(string Text, string Path)
     /// <summary>The job under another name.</summary>
     public JobSource Rename(string name) => Set("name", HoconWriter.FormatText(name));
 
+    /// <summary>The job with epsilon 1 in place of a weight, so that it can be checked without its study.</summary>
+    public JobSource WithTrialEpsilon() =>
+        Has(BudgetShares.WeightKey) && !Has(BudgetShares.EpsilonKey) ? Set(BudgetShares.EpsilonKey, "1") : this;
+
     /// <summary>Whether the job has this key below <c>job</c>.</summary>
     public bool Has(string key) => Parse().Given.HasPath($"job.{key}");
 
@@ -64,6 +69,10 @@ public sealed record JobSource(string Text, string Path)
     /// <inheritdoc cref="JobFile.OpenPlanned"/>
     internal JobFile OpenPlanned(StudyPlan study, AnalysisCatalog catalog) =>
         JobFile.OpenPlanned(Parse(), catalog, study);
+
+    /// <summary>The number under a key below <c>job</c>; null if there is none.</summary>
+    internal double? FindNumber(string key) =>
+        double.TryParse(Parse().Peek(key), CultureInfo.InvariantCulture, out var number) ? number : null;
 
     /// <summary>The key by which this job can name the origin of its model.</summary>
     internal string ChooseOriginKey() => FindModel().Length > 0 ? ModelKey : StartKey;

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using FedActors.Analyses;
+using FedActors.Core.Steps;
+using FedActors.Core.Studies;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -11,26 +13,29 @@ namespace FedActors.Client.JobFiles;
 /// <param name="study">Without jobs.</param>
 internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
 {
+    private const double MinScale = 0.2;
+
     /// <summary>The dictionary for <see cref="Complete"/>; null if each job must be complete.</summary>
     public ImmutableArray<DeclaredColumn>? Columns { get; init; }
 
     /// <summary>Is told of each job that tests the model of a simulation, because no planned job gives it.</summary>
     public Action<Fault>? OnSimulatedModel { get; init; }
 
+    /// <summary>For an amendment: the planned jobs that may have begun.</summary>
+    public ImmutableArray<CompiledJob> Begun { get; init; } = [];
+
     /// <summary>The jobs in the order of <see cref="Sort"/>.</summary>
     /// <exception cref="FaultException">A job has faults.</exception>
     public List<Entry> Compile(IReadOnlyList<JobSource> jobs)
     {
-        var compiled = new OrderedDictionary<JobSource, Entry>(ReferenceEqualityComparer.Instance);
-        foreach (var job in Sort(jobs))
+        // A job with sampling can take more of the study's budget than its epsilon suggests.
+        for (var scale = 1.0; ; scale *= 0.9)
         {
-            var linked = job;
-            if (FindOrigin(job, jobs) is { } origin)
-                linked = job.Set(job.ChooseOriginKey(), HoconWriter.FormatText(compiled[origin].Job.Terms.Name));
-            var soFar = study with { Jobs = [.. compiled.Values.Select(entry => entry.Job)] };
-            compiled.Add(job, new Entry(linked, CompileNext(linked, soFar)));
+            var shares = new BudgetShares(study, jobs, Begun) { Scale = scale };
+            var entries = Compile(jobs, shares);
+            if (!shares.HasWeights || scale < MinScale || FitsBudget(entries))
+                return entries;
         }
-        return [.. compiled.Values];
     }
 
     /// <summary>The jobs as they are listed, except that a job that gives a model precedes those that take it.
@@ -76,6 +81,26 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
             return null;
         var others = jobs.Where(other => other != job).ToList();
         return others.Find(other => other.FindName() == named) ?? others.Find(other => other.Aliases.Contains(named));
+    }
+
+    private List<Entry> Compile(IReadOnlyList<JobSource> jobs, BudgetShares shares)
+    {
+        var compiled = new OrderedDictionary<JobSource, Entry>(ReferenceEqualityComparer.Instance);
+        foreach (var job in Sort(jobs))
+        {
+            var linked = job;
+            if (FindOrigin(job, jobs) is { } origin)
+                linked = job.Set(job.ChooseOriginKey(), HoconWriter.FormatText(compiled[origin].Job.Terms.Name));
+            var soFar = study with { Jobs = [.. compiled.Values.Select(entry => entry.Job)] };
+            compiled.Add(job, new Entry(linked, CompileNext(shares.Apply(linked), soFar)));
+        }
+        return [.. compiled.Values];
+    }
+
+    private bool FitsBudget(List<Entry> entries)
+    {
+        var runs = entries.Select(entry => AnalysisRun.Open(entry.Job, catalog.Create));
+        return StudyReader.FitsBudget(study, [.. runs.Select(run => StudyJob.Of(run, study.Hospitals))], others: []);
     }
 
     private CompiledJob CompileNext(JobSource source, StudyPlan soFar)

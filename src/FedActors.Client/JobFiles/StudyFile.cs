@@ -12,6 +12,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
 
 namespace FedActors.Client.JobFiles;
@@ -25,18 +26,40 @@ public static class StudyFile
     /// <param name="catalog">Null for the built-in analyses.</param>
     /// <param name="onNote">Is told of each job that tests the model of a simulation.</param>
     /// <exception cref="FaultException">A file has faults. The exception holds all faults of that file.</exception>
-    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null, Action<string>? onNote = null)
+    public static StudyPlan Read(string path, AnalysisCatalog? catalog = null, Action<string>? onNote = null) =>
+        Read(path, catalog, onNote, begun: []);
+
+    /// <summary>The override that gives a job with a weight its share of the study's budget, for a simulation. Empty
+    /// for any other job, and for one that the study does not plan.</summary>
+    /// <inheritdoc cref="ReadWithoutJobs(string)" path="/exception"/>
+    public static ImmutableArray<KeyValuePair<string, string>> ListShareOverrides(string study, string job)
+    {
+        var source = JobSource.Read(job);
+        if (!source.Has(BudgetShares.WeightKey))
+            return [];
+        var planned = ListJobFiles(study)!.Select(JobSource.Read).ToList();
+        var namesake = planned.Find(other => other.FindName() == source.FindName());
+        var shares = new BudgetShares(ReadWithoutJobs(study), planned, begun: []);
+        if (namesake is null || shares.FindEpsilon(namesake) is not { } epsilon)
+            return [];
+        return [new($"job.{BudgetShares.EpsilonKey}", NumberText.Of(epsilon))];
+    }
+
+    /// <param name="begun">As <see cref="PlanCompiler.Begun"/>.</param>
+    internal static StudyPlan Read(
+        string path, AnalysisCatalog? catalog, Action<string>? onNote, ImmutableArray<CompiledJob> begun)
     {
         var plan = ReadWithoutJobs(path);
         var compiler = new PlanCompiler(plan, catalog ?? AnalysisCatalog.BuiltIn)
         {
             OnSimulatedModel = fault => onNote?.Invoke(fault.What),
+            Begun = begun,
         };
         var entries = compiler.Compile([.. ListJobFiles(path)!.Select(JobSource.Read)]);
         return plan with { Jobs = [.. entries.Select(entry => entry.Job)] };
     }
 
-    /// <inheritdoc cref="Read" path="/exception"/>
+    /// <exception cref="FaultException">The file has faults. The exception holds all of them.</exception>
     public static StudyPlan ReadWithoutJobs(string path) => ReadWithoutJobs(Parse(path), path);
 
     /// <param name="path">The name that faults show.</param>
@@ -61,6 +84,7 @@ public static class StudyFile
             Populations = DefinitionSection.ReadPopulations(study),
             Explore = study.Has("explore") ? ReadExploration(study.Section("explore")) : new([], Jobs: 0),
             MinimumCount = ReadMinimumCount(study),
+            Networks = study.Switch("networks", otherwise: true) ? null : false,
         };
         if (study.Has("privacy"))
             plan = ReadPrivacy(study.Section("privacy"), plan);

@@ -21,9 +21,10 @@ namespace FedActors.Client.Notebooks;
 public static class NotebookPatients
 {
     /// <summary>The patients of <see cref="MockPatients"/>. A code for a missing value is a missing value.</summary>
-    public static List<NotebookColumn> CreateMock(DataDictionary dictionary, int patients, string[] hospitals)
+    public static List<NotebookColumn> CreateMock(
+        DataDictionary dictionary, int patients, string[] hospitals, params IReadOnlyList<DatasetProfile> profiles)
     {
-        var lines = MockPatients.GenerateRows(dictionary, patients, hospitals).ToList();
+        var lines = MockPatients.GenerateRows(dictionary, patients, hospitals, profiles).ToList();
         return [.. lines[0].Select((name, k) => Convert(name, lines.Skip(1).Select(line => line[k])))];
 
         NotebookColumn Convert(string name, IEnumerable<string> cells)
@@ -118,7 +119,7 @@ public static class NotebookPatients
 
     private static object? ReadCell(string cell, DeclaredColumn? column)
     {
-        if (column?.Missing.Contains(cell) == true)
+        if (cell.Length == 0 || column?.Missing.Contains(cell) == true)
             return null;
         var isNumber = column?.Type is ColumnType.Number or ColumnType.Boolean;
         return isNumber ? double.Parse(cell, CultureInfo.InvariantCulture) : cell;

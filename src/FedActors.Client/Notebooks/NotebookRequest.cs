@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Dictionaries;
 using FedActors.Datasets.Queries;
@@ -40,6 +42,9 @@ public sealed record NotebookRequest
     /// <summary>In a simulation, replaces the job's dictionary; if the job has none, an object amends the inferred
     /// draft. For <c>write</c>, replaces the hospitals' dictionary.</summary>
     public JsonNode? Dictionary { get; init; }
+
+    /// <summary>For <c>mock</c>: the profiles as <c>datasets show</c> gives them.</summary>
+    public JsonNode? Profiles { get; init; }
 
     /// <summary>Definitions that a simulation's job inherits, as it would from a study.</summary>
     public JsonObject? Variables { get; init; }
@@ -120,6 +125,11 @@ public sealed record NotebookRequest
         JsonValue path => DictionaryFile.Read($"{path}", DictionarySection.Read),
         _ => throw CreateUsageFault("A dictionary must be a file or have one entry per column."),
     };
+
+    /// <summary>The request's profiles, or else those beside its dictionary's file.</summary>
+    public ImmutableArray<DatasetProfile> ReadProfiles() => Profiles is null
+        ? ProfileFile.ReadBeside(Dictionary is JsonValue path ? $"{path}" : null)
+        : ProfileFile.Parse(Profiles.ToJsonString()) ?? throw CreateUsageFault("This is not a dataset's profile.");
 
     public DataFrame RequireFrame() => Frame is null
         ? throw CreateUsageFault("The request has no data frame.")

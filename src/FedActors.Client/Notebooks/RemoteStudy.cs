@@ -80,20 +80,25 @@ public sealed class RemoteStudy(HubEndpoint hub, ProgressLog progress, AnalysisC
     /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
     public async Task<StudyDetails> ProposeAsync(NotebookRequest request, CancellationToken cancellationToken)
     {
-        var plan = request.Study is JsonValue path
-            ? StudyFile.Read($"{path}", onNote: progress.Note)
-            : await CompileAsync(request, cancellationToken);
-        return await ProposeAsync(plan, request.Reason, cancellationToken);
+        if (request.Study is JsonValue path)
+            return await ProposeAsync(
+                begun => _researcher.ReadStudy($"{path}", begun), request.Reason, cancellationToken);
+        var draft = new StudyDraft(request.Study, hub.RequirePerson().Name);
+        var columns = draft.NeedsDictionary ? await FetchColumnsAsync(draft.WithoutJobs, cancellationToken) : [];
+        return await ProposeAsync(begun => draft.Compile(columns, begun), request.Reason, cancellationToken);
     }
 
     /// <summary>Signs a study, and sends it to the data officers.</summary>
+    /// <param name="compile">Compiles the study, given the planned jobs that may have begun.</param>
     /// <param name="reason">Why the study is amended; null for a new study.</param>
     /// <exception cref="FaultException">The study or one of its jobs has faults, or the hub refuses it.</exception>
-    public async Task<StudyDetails> ProposeAsync(StudyPlan plan, string? reason, CancellationToken cancellationToken)
+    public async Task<StudyDetails> ProposeAsync(
+        Func<ImmutableArray<CompiledJob>, StudyPlan> compile, string? reason, CancellationToken cancellationToken)
     {
         var signed = reason is not null
-            ? await _researcher.SignAmendmentAsync(plan, HoconReader.Notebook, reason, cancellationToken)
-            : _researcher.Sign(plan);
+            ? await _researcher.SignAmendmentAsync(compile, HoconReader.Notebook, reason, cancellationToken)
+            : _researcher.Sign(compile([]));
+        await _researcher.CheckBudgetsAsync(signed, cancellationToken);
         var reply = await OperatorClient.RunSingleAsync(hub, signed, cancellationToken);
         if (reply.UnverifiedNotice is { } notice)
             progress.Note(notice);
@@ -143,12 +148,5 @@ public sealed class RemoteStudy(HubEndpoint hub, ProgressLog progress, AnalysisC
         foreach (var difference in dataset.Differences)
             progress.Note(difference);
         return dataset.Columns;
-    }
-
-    private async Task<StudyPlan> CompileAsync(NotebookRequest request, CancellationToken cancellationToken)
-    {
-        var draft = new StudyDraft(request.Study, hub.RequirePerson().Name);
-        return draft.Compile(
-            draft.NeedsDictionary ? await FetchColumnsAsync(draft.WithoutJobs, cancellationToken) : []);
     }
 }

@@ -42,24 +42,26 @@ public sealed class StudyDraft
 
     /// <summary>The study with its jobs.</summary>
     /// <param name="columns">The dictionary of the jobs that have none.</param>
+    /// <param name="begun">For an amendment: the planned jobs that may have begun.</param>
     /// <exception cref="FaultException">A job has faults.</exception>
-    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns) =>
-        Compile(columns, _jobs, AnalysisCatalog.BuiltIn);
+    public StudyPlan Compile(ImmutableArray<DeclaredColumn> columns, IEnumerable<CompiledJob>? begun = null) =>
+        Compile(columns, _jobs, AnalysisCatalog.BuiltIn, begun);
 
     /// <summary>The study with these jobs in place of its own.</summary>
-    /// <inheritdoc cref="Compile(ImmutableArray{DeclaredColumn})"/>
+    /// <exception cref="FaultException">A job has faults.</exception>
     public StudyPlan Compile(
-        ImmutableArray<DeclaredColumn> columns, IReadOnlyList<JobSource> jobs, AnalysisCatalog catalog) =>
-        WithJobs(CompileJobs(columns, jobs, catalog));
+        ImmutableArray<DeclaredColumn> columns, IReadOnlyList<JobSource> jobs, AnalysisCatalog catalog,
+        IEnumerable<CompiledJob>? begun = null) =>
+        WithJobs(CompileJobs(columns, jobs, catalog, begun ?? []));
 
     /// <summary>Writes the study's file, its dictionary, and a file for each job. The command line reads them.
     /// </summary>
     /// <returns>The path of the study's file.</returns>
-    /// <inheritdoc cref="Compile(ImmutableArray{DeclaredColumn})" path="/param"/>
+    /// <param name="columns">The dictionary of the jobs that have none.</param>
     /// <exception cref="FaultException">FA-3001: a file exists with another content, or cannot be written.</exception>
     public string WriteFiles(string folder, ImmutableArray<DeclaredColumn> columns, ProgressLog progress, bool force)
     {
-        var entries = CompileJobs(columns, _jobs, AnalysisCatalog.BuiltIn);
+        var entries = CompileJobs(columns, _jobs, AnalysisCatalog.BuiltIn, begun: []);
         var plan = WithJobs(entries);
         StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
         OutputFile.Write(folder, () => Directory.CreateDirectory(folder));
@@ -131,11 +133,13 @@ public sealed class StudyDraft
     // Notebook users try each call in a simulation first. So a plan that refers to a simulated model is treated as a
     // mistake.
     private List<PlanCompiler.Entry> CompileJobs(
-        ImmutableArray<DeclaredColumn> columns, IReadOnlyList<JobSource> jobs, AnalysisCatalog catalog)
+        ImmutableArray<DeclaredColumn> columns, IReadOnlyList<JobSource> jobs, AnalysisCatalog catalog,
+        IEnumerable<CompiledJob> begun)
     {
         var compiler = new PlanCompiler(WithoutJobs, catalog)
         {
             Columns = columns,
+            Begun = [.. begun],
             OnSimulatedModel = fault => throw new FaultException(fault),
         };
         return compiler.Compile(jobs);

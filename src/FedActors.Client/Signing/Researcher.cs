@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using FedActors.Analyses;
 using FedActors.Client.Connection;
@@ -56,13 +57,51 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
     /// <exception cref="FaultException">FA-8130: the file changes nothing.</exception>
     public Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
         string file, string reason, CancellationToken cancellationToken) =>
-        SignAmendmentAsync(StudyFile.Read(file, Analyses, progress.Note), file, reason, cancellationToken);
+        SignAmendmentAsync(begun => ReadStudy(file, begun), file, reason, cancellationToken);
 
-    internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
-        StudyPlan plan, string file, string reason, CancellationToken cancellationToken)
+    /// <summary>Says what the planned jobs will cost, and checks that the hospitals can pay for them.</summary>
+    /// <exception cref="FaultException">A hospital would refuse a planned job for lack of privacy budget.</exception>
+    public async Task CheckBudgetsAsync(OperatorRequest.ProposeStudy proposal, CancellationToken cancellationToken)
     {
+        var signed = JsonSerializer.Deserialize<SignedStudy>(proposal.Signed, StudyJson.Options)!;
+        var plan = signed.Plan;
+        if (plan.Budget is null || plan.IsRetracted)
+            return;
+        var jobs = new StudyReader(Analyses.Create).ReadPlanned(signed).Known.RemoveAll(job => !job.HasNoise);
+        if (jobs.IsEmpty)
+            return;
+        var request = new OperatorRequest.ShowDataset(plan.Dataset, string.Join(',', plan.Hospitals));
+        var dataset = await TryAskAsync(
+            OperatorClient.AskAsync<DatasetDetails>(hub, request, cancellationToken), JobFaults.DatasetUnavailable);
+        var earlier = hub.StudyStore!.FindFirstVersion(plan.Name) is null
+            ? null
+            : await TryAskAsync(
+                FetchStudyAsync(plan.Name, cancellationToken), JobFaults.UnknownStudy, ClientFaults.StudyGoesBack);
+        var check = new BudgetCheck(plan, jobs, dataset, earlier);
+        var faults = check.FindFaults().ToList();
+        // A spent budget must not block an amendment that only removes a person, for example.
+        if (faults.Count > 0 && check.AddsJobs)
+            throw new FaultException(faults);
+        foreach (var note in faults.Count > 0 ? faults.Select(fault => fault.What) : check.ListNotes())
+            progress.Note(note);
+    }
+
+    /// <summary>Reads a study file. A second reading, for the jobs that have begun, repeats no note.</summary>
+    internal StudyPlan ReadStudy(string file, ImmutableArray<CompiledJob> begun) =>
+        StudyFile.Read(file, Analyses, begun.IsEmpty ? progress.Note : null, begun);
+
+    /// <param name="compile">Compiles the study, given the planned jobs that may have begun.</param>
+    internal async Task<OperatorRequest.ProposeStudy> SignAmendmentAsync(
+        Func<ImmutableArray<CompiledJob>, StudyPlan> compile, string file, string reason,
+        CancellationToken cancellationToken)
+    {
+        var plan = compile([]);
         var study = await FetchStudyAsync(plan.Name, cancellationToken);
         var newest = study.Signed;
+        var begun = study.Plan.Jobs.RemoveAll(
+            job => study.FindSubmission(job) is not { Outline.HasNoise: true } run || !study.MayHaveBegun(run));
+        if (!begun.IsEmpty)
+            plan = compile(begun);
         plan = plan with { Jobs = KnownJobs.Recognise(plan.Jobs, study) };
         var unchanged = newest with { Plan = plan with { Version = newest.Plan.Version, Reason = newest.Plan.Reason } };
         if (unchanged.Hash != newest.Hash)
@@ -158,6 +197,18 @@ public sealed class Researcher(HubEndpoint hub, ProgressLog progress)
         var planned = StudyFile.Check(plan, Analyses);
         progress.Note(StudyAccess.Derive(plan, planned, StudyAccess.LowestMinCount).DescribeForResearcher());
         return SignProposal(plan);
+    }
+
+    private static async Task<T?> TryAskAsync<T>(Task<T> question, params FaultNumber[] absent) where T : class
+    {
+        try
+        {
+            return await question;
+        }
+        catch (FaultException e) when (absent.Contains(e.Faults[0].Number))
+        {
+            return null;
+        }
     }
 
     private OperatorRequest.ProposeStudy SignProposal(StudyPlan plan) =>

@@ -132,7 +132,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
     private VerifiedReply CheckDataset(ShowDataset requested, DatasetDetails reply)
     {
         var signed = SignedDictionary.Check(reply, requested, members.Roster);
-        var dataset = signed with
+        var dataset = new SignedProfiles(requested, members).Check(signed) with
         {
             Name = requested.Name,
             Hospitals = [.. signed.Hospitals.Select(UntrustedText.Sanitize)],

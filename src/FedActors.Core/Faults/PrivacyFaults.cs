@@ -39,9 +39,24 @@ public static class PrivacyFaults
     /// <remedy>Use the accountant suggested in the message.</remedy>
     public static readonly FaultNumber EventNotAccounted = new(6007, ExitCode.BadInput);
 
+    /// <summary>A job has <c>privacy.weight</c>, but its epsilon cannot be derived. A weight is a share of a study's
+    /// budget, so it needs a named job that is planned in a study with <c>privacy.epsilon</c>. The study's other jobs
+    /// must state their epsilon and leave some of the budget.</summary>
+    /// <remedy>List the job in the study's <c>jobs</c>, and give the study a large enough <c>privacy.epsilon</c>. To
+    /// try the job alone, add <c>--study STUDY.conf</c> or <c>--set job.privacy.epsilon=1</c>.</remedy>
+    public static readonly FaultNumber WeightWithoutBudget = new(6008, ExitCode.BadInput);
+
+    /// <summary>The hospital's node did not release the dataset's profile. Either it has not answered in time, or it
+    /// stopped after it had charged the ledger and before it had stored the profile.</summary>
+    /// <remedy>Check that the node is running, and repeat <c>fedactors datasets profile</c>. If
+    /// <c>fedactors privacy status</c> already lists the profile, a repeat is charged again.</remedy>
+    public static readonly FaultNumber ProfileNotReleased = new(6018, ExitCode.NotReady);
+
     /// <summary>The job would spend more of the patients' privacy budget than remains under the policy's lifetime
     /// limit, so the hospital did not train or send anything. If the reason given is <c>BudgetReserved</c>, the
-    /// remaining budget is only being held for a job that asked first, and the hub retries within seconds.</summary>
+    /// remaining budget is only being held for a job that asked first, and the hub retries within seconds.
+    /// <c>study propose</c> reports this error in advance if a planned job exceeds a hospital's remaining budget, or
+    /// its limit for one job.</summary>
     /// <remedy>Submit a job with more noise, fewer rounds or a lower sampling rate. Restarting, renaming the job or
     /// using another hub will not help, because the hospital's own ledger tracks the spending. Only the data officer
     /// can raise the limit.</remedy>
@@ -60,8 +75,8 @@ public static class PrivacyFaults
 
     /// <summary>Failed attempts have used up the job's reserve, so its privacy budget cannot cover the next aggregate.
     /// This is not a policy restriction. A training job that has completed at least one step ends early with FA-6037.
-    /// Any other job fails before it has a model for <c>job export</c> to return, and its epsilon is not
-    /// refunded.</summary>
+    /// Any other job fails before it has a model for <c>job export</c> to return, and what it has spent is
+    /// not refunded.</summary>
     /// <remedy>Use <c>fedactors rounds explain</c> to find out why the attempts failed, then resubmit the job under a
     /// new name with a higher <c>job.privacy.spare</c>. The new job is charged its epsilon again, so you may need to
     /// amend the study.</remedy>

@@ -49,6 +49,18 @@ public sealed class NoisySum(StepNoise noise, int hospitals, IRandomSource rando
         encoding.WriteDetails(new UpdateDetails(weight), encoded.Span);
     }
 
+    /// <summary>One sum with all of its noise, for a release that needs no secure sum. In units of the clip.</summary>
+    public async ValueTask<double[]> ReleaseAloneAsync(IPatientVectors patients, CancellationToken cancellationToken)
+    {
+        if (Grid.Shares != 1)
+            throw new InvalidOperationException("A share of the noise protects only a secure sum.");
+        using var stream = Grid.OpenNoiseStream(random);
+        var sum = await DrawAndAddAsync(patients, stream, cancellationToken);
+        var released = new long[Grid.Dimension];
+        Grid.Release(sum, first: 0, noise.WeightCap, stream, released);
+        return Array.ConvertAll(released, units => Math.ScaleB(units, -Grid.Bits));
+    }
+
     /// <summary>Draws patients, and adds their clipped vectors.</summary>
     public async ValueTask<ClippedSum> DrawAndAddAsync(
         IPatientVectors patients, NoiseStream stream, CancellationToken cancellationToken)

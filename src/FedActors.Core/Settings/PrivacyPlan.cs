@@ -103,6 +103,12 @@ public sealed record PrivacyPlan(
     [Caption("Maximum rows per patient")]
     public int RowsPerPatient { get; init; } = 1;
 
+    /// <remarks>The client replaces it with an epsilon, so no signed job has one.</remarks>
+    [Setting("For a planned job, instead of epsilon. Jobs with a weight share what the other planned jobs leave of "
+        + "the study's budget, in proportion to their weights.", Example = "2", Minimum = 1e-6, Maximum = 1e6)]
+    [Caption("Weight in the study's budget")]
+    public double? Weight { get; init; }
+
     /// <summary>Minimum number of hospitals in a sum with shared noise, if <paramref name="participants"/> hospitals
     /// were invited.</summary>
     public int CountSurvivors(int participants) => DescribeSharing().CountSurvivors(participants);

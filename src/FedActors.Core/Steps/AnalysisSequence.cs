@@ -20,6 +20,7 @@ public sealed class AnalysisSequence : IAnalysis
             Revision = _parts.Select(part => part.Limits.Revision).DefaultIfEmpty(1).Max(),
             // The catalogue's part comes last.
             Custom = _parts.LastOrDefault()?.Limits.Custom,
+            ExcludedHospitals = _parts.LastOrDefault()?.Limits.ExcludedHospitals ?? [],
             Columns = [.. _parts.SelectMany(part => part.Limits.Columns).Distinct()],
             Variables = [.. _parts.SelectMany(part => part.Limits.Variables).Distinct()],
             Sums = [.. _parts.SelectMany(part => part.Limits.Sums).Distinct()],

@@ -136,6 +136,10 @@ public sealed record AnalysisLimits(int MaxRounds)
     /// </summary>
     public bool ReadsHospital => Columns.Any(StudyPlan.IsHospital);
 
+    /// <summary>For a job with differential privacy: the hospitals of which its filter can keep no patient. They read
+    /// no row, send only noise, and pay nothing.</summary>
+    public ImmutableArray<string> ExcludedHospitals { get; init; } = [];
+
     /// <summary>Whether the result has figures of single hospitals.</summary>
     public bool ShowsHospitals { get => field || ReadsHospital; init; }
 

@@ -39,6 +39,10 @@ public sealed record RoundTask(
     /// <summary>Whether the step needs the job's grant from the hospital's ledger.</summary>
     public bool BeginsGrant => Step.Noise is not null && State.Sums == 0;
 
+    /// <summary>Whether the round costs this hospital privacy budget.</summary>
+    public bool Charges(HospitalId hospital) =>
+        Step.Noise is not null && !Run.Limits.ExcludedHospitals.Contains($"{hospital}");
+
     /// <summary>
     /// The same round, with a code that the hub cannot change. Another code needs a new vector, and a program need not
     /// compute the same one twice. So without noise, a program's code suits the largest set of participants that its

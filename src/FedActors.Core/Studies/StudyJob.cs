@@ -91,6 +91,9 @@ public sealed record StudyJob
     /// <summary>Null only within the cache of a <see cref="StudyReader"/>.</summary>
     internal Func<AnalysisRun>? OpenRun { get; init; }
 
+    /// <summary>Whether the job costs this hospital privacy budget.</summary>
+    public bool Charges(string hospital) => HasNoise && !Limits.ExcludedHospitals.Contains(hospital);
+
     /// <summary>A job of a study with these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>
     public static StudyJob Of(AnalysisRun run, ImmutableArray<HospitalId> hospitals) =>

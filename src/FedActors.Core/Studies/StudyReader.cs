@@ -5,6 +5,7 @@ using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
+using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 
@@ -33,35 +34,23 @@ public sealed class StudyReader(AnalysisFactory analyses)
     private readonly LruCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MaxJobs);
     private readonly LruCache<Digest, PlannedJobs> _planned = new(MaxStudies);
 
-    /// <summary>Whether the study's budget pays for its planned jobs and these others. Their Renyi divergences add up.
-    /// The order follows from the study alone, so it is fixed before the first release.</summary>
+    /// <summary>Whether the study's budget pays for its planned jobs and these others.</summary>
     public static bool FitsBudget(StudyPlan study, IReadOnlyList<StudyJob> planned, IEnumerable<StudyJob> others)
     {
         if (study.Budget is not { } budget)
             return !planned.Concat(others).Any(job => job.HasNoise);
-
-        // Planned jobs with sampling may need another rule than the usual one.
-        CompositionRule[] rules =
-        [
-            CompositionRule.For(budget),
-            .. RdpAccountant.IntegerOrders.Select(order => new CompositionRule((int)order, budget.Delta)),
-            CompositionRule.Basic,
-        ];
-        var chosen = rules.Select(rule => Admit(PrivacyFilter.Start(rule), planned))
-            .FirstOrDefault(privacyFilter => privacyFilter != null);
-        return Admit(chosen, others) is not null;
-
-        PrivacyFilter? Admit(PrivacyFilter? filter, IEnumerable<StudyJob> jobs) => jobs.Where(job => job.HasNoise)
-            .Aggregate(filter, (soFar, job) => soFar?.Admit(job.Terms, budget));
+        return Admit(OpenAccount(budget, planned), others) is not null;
     }
 
-    /// <summary>
-    /// The composed epsilon of these jobs with differential privacy, for display. A single job shows its declared cost.
-    /// </summary>
-    public static double ComputeTotalEpsilon(IReadOnlyList<StudyJob> jobs, double delta)
+    /// <summary>What a study's planned jobs and these others leave of its budget; null if it has none. Each job counts
+    /// in full, whether it has run or not, so that all hospitals agree.</summary>
+    public static BudgetLeft? DescribeBudget(
+        StudyPlan study, IReadOnlyList<StudyJob> planned, IEnumerable<StudyJob> others)
     {
-        var accountant = jobs.Aggregate(RdpAccountant.Integer, (soFar, job) => soFar.Compose(job.Terms.ComposedEvent));
-        return jobs.Count <= 1 ? jobs.Sum(job => job.Cost.Epsilon) : accountant.ComputeSpent(delta).Epsilon;
+        if (study.Budget is not { } budget)
+            return null;
+        return Admit(OpenAccount(budget, planned), others)?.Describe()
+            ?? new BudgetLeft(UsedShare: 1, LargestJob: default, JobsOfEpsilonOne: 0);
     }
 
     /// <summary>FA-8105 if the job does not stay within this version of its study; otherwise null.</summary>
@@ -76,6 +65,8 @@ public sealed class StudyReader(AnalysisFactory analyses)
         if (job.Limits.Columns.RemoveAll(study.Covers).RemoveAll(StudyPlan.IsHospital) is [_, ..] others)
             return CreateExcessFault(
                 $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
+        if (job.Limits.RunsNetwork && !study.AllowsNetworks())
+            return CreateExcessFault("The job runs a neural network, but its study excludes networks.", where, "model");
         if (settings.MinimumCount != study.MinimumCount)
             return new Fault(JobFaults.JobBeyondStudy,
                 $"The job has minimum-count = {settings.MinimumCount}, but its study has {study.MinimumCount}.",
@@ -148,6 +139,23 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <exception cref="FaultException">The study itself has faults.</exception>
     public PlannedJobs ReadPlanned(SignedStudy study) =>
         _planned.GetOrAdd(study.Hash, () => ValidateAndReadPlanned(study));
+
+    // The rule follows from the study alone, so it is fixed before the first release. Null if the jobs do not fit.
+    private static PrivacyAccount? OpenAccount(PrivacyBudget budget, IReadOnlyList<StudyJob> planned)
+    {
+        // Planned jobs with sampling may need another rule than the usual one.
+        CompositionRule[] rules =
+        [
+            CompositionRule.For(budget),
+            .. RdpAccountant.IntegerOrders.Select(order => new CompositionRule((int)order, budget.Delta)),
+            CompositionRule.Basic,
+        ];
+        return rules.Select(rule => Admit(PrivacyAccount.Open(rule, budget), planned))
+            .FirstOrDefault(account => account is not null);
+    }
+
+    private static PrivacyAccount? Admit(PrivacyAccount? account, IEnumerable<StudyJob> jobs) =>
+        jobs.Where(job => job.HasNoise).Aggregate(account, (soFar, job) => soFar?.Admit(job.Terms));
 
     private PlannedJobs ValidateAndReadPlanned(SignedStudy study)
     {

@@ -14,18 +14,25 @@ public static class MockPatients
 
     /// <summary>Returns the header, and then one row for each patient. The seed is fixed, so each call returns the same
     /// rows.</summary>
-    public static IEnumerable<string[]> GenerateRows(DataDictionary dictionary, int patients, string[] hospitals)
+    /// <param name="profiles">If there are any, the hospitals' sizes and the columns' distributions follow them.
+    /// </param>
+    public static IEnumerable<string[]> GenerateRows(
+        DataDictionary dictionary, int patients, string[] hospitals, params IReadOnlyList<DatasetProfile> profiles)
     {
         var names = dictionary.Entries.SelectMany(entry => Enumerable.Range(1, ColumnsPerPattern)
             .Select(number => entry.Name.Replace("*", $"{number}", StringComparison.Ordinal)));
         var columns = dictionary.Expand(names.Distinct(StringComparer.OrdinalIgnoreCase)).Entries;
         var random = new SplitMix64(1);
+        var profiled = columns.Select(column => ProfiledColumn.Pool(column, profiles)).ToList();
+        var sizes = profiles.Select(profile => Math.Max(1.0, profile.Patients)).ToArray();
+        var hasSizes = hospitals.SequenceEqual(profiles.Select(profile => profile.Hospital));
         yield return [PatientRoles.Hospital, PatientRoles.Patient, .. columns.Select(column => column.Name)];
         for (var row = 0; row < patients; row++)
         {
             var id = $"p{row + 1}";
-            var hospital = hospitals[row % hospitals.Length];
-            yield return [hospital, id, .. columns.Select(column => Draw(column, id, random))];
+            var index = hasSizes ? ProfiledColumn.Choose(sizes, (row + 0.5) / patients) : row % hospitals.Length;
+            var cells = columns.Zip(profiled, (column, pooled) => pooled?.Draw(random) ?? Draw(column, id, random));
+            yield return [hospitals[index], id, .. cells];
         }
     }
 

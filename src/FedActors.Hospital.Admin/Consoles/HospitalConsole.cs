@@ -44,6 +44,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         routes.MapGet("/releases", ShowReleases);
         routes.MapGet("/releases/all.csv", SendReleases);
         routes.MapGet("/datasets", ShowDatasetsAsync);
+        routes.MapPost("/datasets/profile", ReleaseProfileAsync);
         routes.MapGet("/budget", ShowBudget);
         routes.MapGet("/health", ShowHealthAsync);
         routes.MapPost("/incidents/{number:int}/acknowledge", (ConsoleRequest visit, int number) =>
@@ -229,7 +230,16 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var checks = check ? await hospital.CheckDatasetsAsync(node) : hospital.Datasets;
         var studies = CreateOfficer(node, request).ListStudies();
         return request.Show<HospitalDatasetsPage>(
-            "Datasets", new HospitalDatasetsPage.Model(node, checks, check, studies));
+            "Datasets", new HospitalDatasetsPage.Model(node, checks, check, studies, hospital.StudyLog.Read()));
+    }
+
+    // A form that is sent twice must not pay twice.
+    private async Task<IResult> ReleaseProfileAsync(ConsoleRequest request)
+    {
+        var dataset = request.ReadField("dataset");
+        var isCurrent = request.ReadField("seen") == $"{hospital.StudyLog.Read().GetProfile(dataset).Approvals}";
+        await UseCurrentFile(request).Profiles.ApproveAsync(dataset, renews: isCurrent, request.CancellationToken);
+        return request.RedirectTo("datasets");
     }
 
     private IResult ShowBudget(ConsoleRequest request) =>

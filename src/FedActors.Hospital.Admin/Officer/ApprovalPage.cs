@@ -34,6 +34,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .. approved is null
                 ? DescribeStudy(review, description)
                 : DescribeChanges(review, description, description.Access.Describe(approved)),
+            new("Privacy budget", [], approved is null ? [] : ListBudgets(review)),
             .. review.ReadSources().Describe(),
             new("Decisions so far",
                 ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
@@ -100,22 +101,34 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var unplanned = study.CountUnplanned();
         if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)
             yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
-        if (review.RequestedVersion.Plan.Budget is not { } budget)
-            yield break;
-        var begun = study.ListPrivateJobs().Select(job => study.TryRead(job, review.Reader)).OfType<StudyJob>();
-        var spent = StudyReader.ComputeTotalEpsilon([.. begun], budget.Delta);
-        if (study.WasApproved)
-            yield return new("Study budget",
-                $"The study may spend {budget}. Spent so far: epsilon {ResultText.PrivacyBound(spent)}.");
-        if (review.Policy is { } policy && review.ReadSpent() is { } total)
-            yield return new(
-                "Your policy", $"All studies together may spend {policy.Lifetime}. Spent so far: {total}.");
+        foreach (var fact in ListBudgets(review))
+            yield return fact;
     }
 
     /// <summary>The page for a terminal or a printer.</summary>
     public override string ToString() =>
         string.Join(
             "\n\n", Sections.Select(section => $"{section}").Prepend($"Study {Study}, version {Version}: {Verdict}"));
+
+    private static IEnumerable<Fact> ListBudgets(StudyReview review)
+    {
+        var version = review.RequestedVersion;
+        if (version.Plan.Budget is not { } budget)
+            yield break;
+        var studyLeft = review.Study.DescribeBudget(version, review.Reader);
+        yield return new("Study budget",
+            $"The study may spend {budget}. With its planned and earlier jobs, that is {studyLeft}.");
+        if (review.OpenAccount() is not { } account)
+            yield break;
+        var now = account.Describe();
+        yield return new(
+            "Your policy", $"All studies together may spend {review.Policy!.Lifetime}. Today, that is {now}.");
+        var forecast = review.Forecast(account);
+        if (review.Verdict == Protocol.Studies.Verdict.Ended || forecast.Refused is not null)
+            yield break;
+        var others = studyLeft!.LargestJob.Epsilon > 0 ? " Unplanned jobs can also spend the rest of the study's." : "";
+        yield return new("Left afterwards", $"After the planned jobs, your budget will be {forecast.Left}.{others}");
+    }
 
     private static StudyDescription CreateDescription(StudyReview review, SignedStudy version) =>
         new(version.Plan, review.Reader.ReadPlanned(version).Known, FindDictionary(review), review.Node.Analyses,
@@ -135,7 +148,11 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
         var jobs = review.Study.ListJobsForAccessLevel(version, review.Reader)
             .Concat(review.Study.ListPrivateNetworkJobs(review.Reader));
-        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders) { IsAtHospital = true };
+        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders)
+        {
+            IsAtHospital = true,
+            LacksEnvironment = review.LacksEnvironment,
+        };
     }
 
     private static PageSection DescribeQuestion(string heading, StudyDescription description, StudyJob job)

@@ -58,6 +58,8 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
 
     public OptOutRenewal OptOuts => new(this);
 
+    public ProfileRelease Profiles => new(this);
+
     internal HospitalNode Node => node;
 
     internal string Name => officer;

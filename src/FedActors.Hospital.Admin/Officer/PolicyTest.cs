@@ -116,10 +116,10 @@ public sealed class PolicyTest(HospitalPolicy policy, AnalysisRun run)
             ? new LedgerContents(
                 PrivacyLedger.From(PrivacyLedger.Open(policy.Scope, policy.Rule, policy.Lifetime, now)), null, 0)
             : LedgerContents.Of(Ledger);
-        var spent = contents.Ledger?.SpentUnder(policy.Lifetime).ToString() ?? "unknown";
+        var left = contents.Ledger?.OpenAccount(policy.Lifetime).Describe().ToString() ?? "unknown";
         var refusal = contents.Damage ?? TryCharge(contents.Ledger!, now);
         return new RuleVerdict(
-            "epsilon-lifetime", $"{run.ComputePrivacyCost()}; already spent: {spent}", $"at most {policy.Lifetime}",
+            "epsilon-lifetime", $"{run.ComputePrivacyCost()}; the budget is {left}", $"at most {policy.Lifetime}",
             refusal);
     }
 

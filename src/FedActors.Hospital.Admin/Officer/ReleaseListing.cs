@@ -22,6 +22,7 @@ public sealed class ReleaseListing(string? study, string? job)
     private readonly List<ChainedEntry<ReleaseEntry>> _entries = [];
     private readonly OrderedDictionary<string, JobTotal> _jobs = [];
     private readonly List<ChainedEntry<ReleaseEntry>> _deletions = [];
+    private readonly List<ChainedEntry<ReleaseEntry>> _profiles = [];
     private readonly List<ChainedEntry<ReleaseEntry>> _gaps = [];
     private FileHead _head;
     private DateTimeOffset? _firstEntryTime;
@@ -40,6 +41,10 @@ public sealed class ReleaseListing(string? study, string? job)
 
     /// <summary>One sentence for each deleted snapshot.</summary>
     public IEnumerable<string> Deletions => _deletions.Select(DescribeDeletion);
+
+    /// <summary>One sentence for each released profile.</summary>
+    public IEnumerable<string> Profiles => _profiles.Select(line => $"{line.Entry.Person} released {line.Entry.Note} "
+        + Invariant($"at {FormatTime(line.Time)}, with epsilon {line.Entry.Epsilon}. All members may read it."));
 
     /// <summary>A warning for each restore. A gap concerns every study and job.</summary>
     public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {FormatTime(line.Time)}. {line.Entry.Note}");
@@ -87,6 +92,7 @@ public sealed class ReleaseListing(string? study, string? job)
             line.Entry.Partners,
             line.Entry.Epsilon,
             line.Entry.Delta,
+            line.Entry.Mechanism,
             line.Entry.Note,
             Link = $"{line.Link}",
         }),
@@ -122,7 +128,7 @@ public sealed class ReleaseListing(string? study, string? job)
                 output.WriteLine(UntrustedText.Sanitize($"  {name,-10}  {text}"));
             output.WriteLine();
         }
-        foreach (var line in Deletions.Concat(Gaps))
+        foreach (var line in Profiles.Concat(Deletions).Concat(Gaps))
             output.WriteLine(UntrustedText.Sanitize(line));
         if (_firstEntryTime is not { } begun)
         {
@@ -157,9 +163,9 @@ public sealed class ReleaseListing(string? study, string? job)
             _gaps.Add(line);
             return;
         }
-        if (entry.Kind == ReleaseKind.Deletion)
+        if (entry.Kind is ReleaseKind.Deletion or ReleaseKind.Profile)
         {
-            _deletions.Add(line);
+            (entry.Kind == ReleaseKind.Deletion ? _deletions : _profiles).Add(line);
             return;
         }
         if (!_jobs.TryGetValue(fullName, out var total))

@@ -41,8 +41,7 @@ public sealed record SnapshotCandidate(
         var dictionary = RequireColumns(node, plan);
         var allRows = DatasetRows.Read(FindDataset(node, plan.Dataset).Source, dictionary);
         var optOuts = OptOutList.Read(node);
-        var rows = allRows.LeaveOut(optOuts.Ids);
-        RequireSameSpelling(optOuts, rows, node);
+        var rows = LeaveOut(allRows, optOuts, node);
         var key = HospitalPatients.ReadKey(node);
         var snapshot = Snapshot.Take(plan, rows, key);
         // Checks the names of all files now, so that no job's refusal depends on the patients that it selects.
@@ -69,6 +68,15 @@ public sealed record SnapshotCandidate(
         var dictionary = FindDataset(node, plan.Dataset).ReadDictionary();
         new ParsingBudget(ThreadClock.Limit).Run(() => StudyColumns.Require(plan, dictionary));
         return dictionary;
+    }
+
+    /// <summary>The rows of the patients who have not opted out.</summary>
+    /// <exception cref="FaultException">FA-8115: the opt-outs cannot be applied with certainty.</exception>
+    internal static DatasetRows LeaveOut(DatasetRows allRows, OptOutList optOuts, HospitalNode node)
+    {
+        var rows = allRows.LeaveOut(optOuts.Ids);
+        RequireSameSpelling(optOuts, rows, node);
+        return rows;
     }
 
     /// <summary>Whether so many patients are gone that the dataset is probably incomplete today.</summary>
@@ -132,7 +140,7 @@ public sealed record SnapshotCandidate(
     private static int CountPatients(DatasetRows rows) =>
         rows.Table.Find(PatientSource.PatientColumn)?.DistinctValues.Length ?? 0;
 
-    private static DatasetOptions FindDataset(HospitalNode node, string name)
+    internal static DatasetOptions FindDataset(HospitalNode node, string name)
     {
         var datasets = node.Settings.Datasets;
         return datasets.FirstOrDefault(dataset => dataset.Name == name) ?? throw new FaultException(new Fault(

@@ -54,6 +54,7 @@ public sealed class StudyDecisions(DataOfficer officer)
                 Keys = keys,
                 UnknownJobs = ListUnshownJobs(review.Study, review.RequestedVersion),
                 Access = StudyAccess.DeriveLevel(plan, review.Planned),
+                ExcludesNetworks = review.LacksEnvironment,
             });
         return officer.Review(plan.Name);
     }
@@ -179,6 +180,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             Keys = keys,
             UnknownJobs = ListUnshownJobs(study, isRenewal ? study.Signed : review.RequestedVersion),
             Access = isRenewal ? study.Approval!.Access : StudyAccess.DeriveLevel(plan, review.Planned),
+            ExcludesNetworks = isRenewal ? study.Approval!.ExcludesNetworks : review.LacksEnvironment,
         };
         RecordSnapshot(study, candidate.Snapshot, approval);
         return officer.ReviewWithoutSnapshot(name) with { Candidate = candidate };

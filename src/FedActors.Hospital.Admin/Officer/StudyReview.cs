@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
@@ -14,7 +15,6 @@ using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 using FedActors.Runners.Patients;
@@ -75,6 +75,9 @@ public sealed record StudyReview(
 
     /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
     public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(RequestedVersion);
+
+    /// <summary>Whether the node has no Python environment, without which it cannot run a network.</summary>
+    public bool LacksEnvironment => Node.Settings.Environments.IsEmpty;
 
     /// <summary>Whether the policy stops a study that would otherwise run, or wait for the officer.</summary>
     public bool IsAbovePolicy =>
@@ -309,9 +312,12 @@ public sealed record StudyReview(
         return JsonSerializer.Serialize(parts, StudyJson.Options);
     }
 
-    /// <summary>What all jobs with differential privacy have spent at this hospital; null if there is no readable
-    /// ledger.</summary>
-    public PrivacyBudget? ReadSpent() => ReadLedger()?.Spent;
+    /// <summary>The lifetime budget; null if there is no policy or no readable ledger.</summary>
+    public PrivacyAccount? OpenAccount() => Policy is null ? null : ReadLedger()?.OpenAccount(Policy.Lifetime);
+
+    /// <summary>That budget after the planned jobs of <see cref="RequestedVersion"/> that have not begun.</summary>
+    public BudgetForecast Forecast(PrivacyAccount account) =>
+        BudgetForecast.Compute(account, $"{Study.Hospital}", Planned.Where(job => !Study.HasBegun(job)));
 
     /// <summary>What the officer should know before deciding, in whole sentences.</summary>
     public IEnumerable<string> ListWarnings()
@@ -355,8 +361,8 @@ public sealed record StudyReview(
                 var name = job.Context.ShortName;
                 warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
             }
-            if (RequestedVersion.Plan.Budget is { } budget && policy is not null)
-                warnings.AddRange(ListBudgetWarnings(budget, policy));
+            if (RequestedVersion.Plan.Budget is not null && policy is not null)
+                warnings.AddRange(ListBudgetWarnings(policy));
         }
         catch (FaultException e)
         {
@@ -483,7 +489,7 @@ public sealed record StudyReview(
                 + "Approve the study again to allow them.";
     }
 
-    private IEnumerable<string> ListBudgetWarnings(PrivacyBudget budget, HospitalPolicy policy)
+    private IEnumerable<string> ListBudgetWarnings(HospitalPolicy policy)
     {
         if (NeedsCount)
             yield return "The policy's nominal-patients is new, or lower than at the last approval. The study's jobs "
@@ -494,10 +500,9 @@ public sealed record StudyReview(
             yield break;
         if (StudyLog.Scope?.Scope.FindChange(ledger) is { } change)
             yield return FormatFault(change);
-        var isUndecided = Verdict == Verdict.Pending && !HasApproval;
-        if (isUndecided && ledger.SpentUnder(policy.Lifetime).Epsilon + budget.Epsilon > policy.Lifetime.Epsilon)
-            yield return "The study's budget may be more than your policy has left, in which case the policy's limit "
-                + "applies.";
+        if (IsUndecided && Forecast(ledger.OpenAccount(policy.Lifetime)).Refused is { } refused)
+            yield return $"The node will refuse job {refused.ShortName}, because your lifetime privacy budget cannot "
+                + "pay for it after the jobs before it.";
     }
 
     private PrivacyLedger? ReadLedger() =>

@@ -110,7 +110,7 @@ public static class PolicyFile
     {
         var isRenyi = reader.OneOf("composition", ["basic", "renyi"]) == "renyi";
         var rule = reader.Text("renyi-order") == "auto"
-            ? CompositionRule.For(lifetime)
+            ? CompositionRule.ExactFor(lifetime)
             : new CompositionRule((int)reader.Integer("renyi-order", 2, 4096), lifetime.Delta);
         return isRenyi ? rule : CompositionRule.Basic;
     }

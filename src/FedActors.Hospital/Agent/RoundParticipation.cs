@@ -310,7 +310,7 @@ internal sealed class RoundParticipation(HospitalMachine hospital, JobAuthorizat
                     ?? run.Context.Settings.Analysis, EnumText.Of(run.Context.Privacy.Mode));
         if (StepRules.Check(turn.Round, hospital.Site) is { } refusal)
             DeclineStep(turn, refusal);
-        else if (turn.Round.Step.Noise is null || TryReserve(turn))
+        else if (!turn.Round.Charges(hospital.Id) || TryReserve(turn))
             StartExecutor(turn);
     }
 

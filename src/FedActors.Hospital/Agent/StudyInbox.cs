@@ -33,6 +33,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 
     private readonly HospitalStudies _studies = site.Studies!;
     private readonly RequestThrottle _throttle = new(site.Studies!);
+    private readonly BudgetKeeper _budget = new(site, log);
     private readonly HashSet<(Digest Request, FaultNumber? Number)> _logged = [];
 
     /// <summary>The reply to a question; null if it needs none.</summary>
@@ -46,7 +47,10 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         JobRelayed { Job: var job } =>
             StoreRequest(job.Hash, $"{job.Compiled} by {job.Author}", log => AdmitJob(log, job)),
         DatasetsRequested => new DatasetsListed(
-            site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
+            site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))])
+        {
+            Budget = _budget.Describe()?.SignedBy(site.Security.Key),
+        },
         _ => null,
     };
 
@@ -59,6 +63,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         _studies.OnAsked(requests);
         var facts = site.GatherFacts();
         var studyLog = _studies.StudyLog.Read();
+        _budget.ReturnRemainders(studyLog, requests);
         var authorizer = new JobAuthorizer(_studies.Reader, studyLog, facts);
         var projectedLog = studyLog;
         foreach (var request in requests.Distinct())
@@ -79,6 +84,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                 {
                     Use = study.WasApproved ? DescribeUse(study, facts.Now) : null,
                     IsUnused = !study.WasApproved,
+                    Budget = _budget.Describe(study),
                 };
             LogPendingRequest(studyLog, answer);
             if (answer.Verdict is Verdict.Approved or Verdict.Pending)

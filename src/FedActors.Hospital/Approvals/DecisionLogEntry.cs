@@ -23,6 +23,7 @@ public sealed record DecisionLogEntry(string Kind, string Officer, string Subjec
         StudyEvent.ResultAccepted e => new("result-released", e.Officer, e.Job),
         StudyEvent.IncidentAcknowledged e => new("incident-acknowledged", e.Officer, $"incident {e.Incident}"),
         StudyEvent.ScopeRecorded { Officer.Length: > 0 } e => new("new-population", e.Officer, e.Scope.Scope),
+        StudyEvent.ProfileApproved e => new("profile-approved", e.Officer, $"dataset {e.Dataset}"),
         StudyEvent.LedgerReconciled e => new("ledger-reconciled", e.Officer, "privacy ledger"),
         StudyEvent.Restored { BackupAt: { } taken } => new("backup-restored", "", Invariant($"backup of {taken:u}")),
         StudyEvent.RulesNoted { IsNewPolicy: true, AreNewOptOuts: true } =>

@@ -117,6 +117,9 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         if (_job.Limits.ReadsHospital && !plan.ListsHospital())
             return "The job reads the column hospital and is not a planned run, so it needs a decision or an "
                 + "amendment.";
+        if (study.Approval!.ExcludesNetworks && _job.Limits.RunsNetwork)
+            return "The job runs a neural network. This hospital had no Python environment when it approved the "
+                + "study, so the job needs the data officer's approval.";
         // The officer learns of a custom analysis only through the jobs that the approval page shows.
         // A planned job of another revision does not count, because that page says that it will be declined.
         if (_job is { HasNoise: true, Custom: { } custom }

@@ -193,6 +193,14 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     public IEnumerable<JobEntry> ListPrivateJobs() =>
         Jobs.Where(job => job.Begun is not null && job.Signed.Outline.HasNoise);
 
+    /// <inheritdoc cref="StudyReader.DescribeBudget"/>
+    public BudgetLeft? DescribeBudget(SignedStudy version, StudyReader reader)
+    {
+        var planned = TryReadPlannedJobs(version, reader);
+        var begun = ListPrivateJobs().Select(job => TryRead(job, reader)).OfType<StudyJob>();
+        return StudyReader.DescribeBudget(version.Plan, planned.Known, begun.Where(job => !planned.Contains(job)));
+    }
+
     /// <summary>The exploratory jobs that have begun, in all versions.</summary>
     public int CountExplored() => Jobs.Count(job => job.HasExplored);
 

@@ -95,6 +95,11 @@ public abstract record StudyEvent(DateTimeOffset At)
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasOneRowPerPatient { get; init; }
 
+        /// <summary>Whether the approval page has left out the risks of unplanned networks, because the node had no
+        /// Python environment. Such a network then needs a decision.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool ExcludesNetworks { get; init; }
+
         /// <summary>The approval holds only for these keys of the study's people and hospitals.</summary>
         public ImmutableArray<MemberKey> Keys { get; init; } = [];
     }
@@ -173,6 +178,18 @@ public abstract record StudyEvent(DateTimeOffset At)
     /// <param name="Reason">What the officer has found. It stays at the hospital.</param>
     public sealed record IncidentAcknowledged(DateTimeOffset At, int Incident, string Officer, string Reason)
         : StudyEvent(At);
+
+    /// <summary>The officer approves the release of a dataset's profile. The process that holds the ledger carries it
+    /// out, and answers with a <see cref="ProfileFinished"/>.</summary>
+    public sealed record ProfileApproved(DateTimeOffset At, string Dataset, string Officer) : StudyEvent(At);
+
+    /// <summary>The outcome of the dataset's last <see cref="ProfileApproved"/>.</summary>
+    /// <param name="Profile">Null if nothing was released.</param>
+    public sealed record ProfileFinished(DateTimeOffset At, string Dataset, DatasetProfile? Profile) : StudyEvent(At)
+    {
+        /// <summary>Why nothing was released. It stays at the hospital.</summary>
+        public Fault? Failure { get; init; }
+    }
 
     /// <summary>The rows are deleted, and the record of releases says so.</summary>
     public sealed record SnapshotDeleted(DateTimeOffset At, string Study, Digest Snapshot) : StudyEvent(At)

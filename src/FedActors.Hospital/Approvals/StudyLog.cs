@@ -38,6 +38,9 @@ public sealed record StudyLog
     /// <summary>The requests that have exceeded the parsing limit, by their hash.</summary>
     public ImmutableDictionary<Digest, StudyEvent.RequestTooCostly> TooCostly { get; private init; } = [];
 
+    /// <summary>By the name of the dataset.</summary>
+    public ImmutableDictionary<string, ProfileEntry> Profiles { get; private init; } = [];
+
     /// <summary>In the order of their arrival.</summary>
     public IEnumerable<StudyEntry> Studies => ByName.Values.OrderBy(study => study.ReceivedAt);
 
@@ -57,6 +60,8 @@ public sealed record StudyLog
     public JobEntry? FindJob(string name) => FindStudy(name.Split('.')[0])?.Jobs.Find(job => job.Name == name);
 
     public JobEntry? FindJob(Digest hash) => Names.TryGetValue(hash, out var name) ? FindJob(name) : null;
+
+    public ProfileEntry GetProfile(string dataset) => Profiles.GetValueOrDefault(dataset, ProfileEntry.None);
 
     public StudyEntry GetStudy(JobEntry job) => FindStudy(job.Signed.Study)!;
 
@@ -171,6 +176,10 @@ public sealed record StudyLog
         StudyEvent.ScopeRecorded e => this with { Scope = e },
         StudyEvent.RequestTooCostly e => this with { TooCostly = TooCostly.SetItem(e.Request, e) },
         StudyEvent.RulesNoted e => this with { Rules = Rules.Add(e) },
+        StudyEvent.ProfileApproved e =>
+            this with { Profiles = Profiles.SetItem(e.Dataset, GetProfile(e.Dataset).Approve(e)) },
+        StudyEvent.ProfileFinished e =>
+            this with { Profiles = Profiles.SetItem(e.Dataset, GetProfile(e.Dataset).Finish(e)) },
         StudyEvent.LedgerReconciled e => this with { Reconciliations = Reconciliations.Add(e.Record) },
         StudyEvent.Restored e => Studies.Aggregate(
             this with { Restore = e, Restores = Restores.Add(e) }, (studyLog, study) =>

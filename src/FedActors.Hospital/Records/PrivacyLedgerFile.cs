@@ -158,6 +158,9 @@ public sealed class PrivacyLedgerFile : IStoredLedger
     public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
         Append(ledger => ledger.Charge(request, limit, now));
 
+    /// <inheritdoc/>
+    public LedgerDecision Return(long grant, DateTimeOffset now) => Append(ledger => ledger.Return(grant, now));
+
     /// <summary>
     /// Compares the ledger with a head that a hub or another hospital remembers. If the head is not part of this
     /// ledger's records, the ledger refuses everything until an operator reconciles it.

@@ -40,6 +40,8 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         new(typeof(StudyEvent.LedgerReconciled), "ledger-reconciled"),
         new(typeof(StudyEvent.ScopeRecorded), "scope-recorded"),
         new(typeof(StudyEvent.Restored), "restored"),
+        new(typeof(StudyEvent.ProfileApproved), "profile-approved"),
+        new(typeof(StudyEvent.ProfileFinished), "profile-finished"),
     ];
 
     private static readonly JsonSerializerOptions Json = new(StudyJson.Options)

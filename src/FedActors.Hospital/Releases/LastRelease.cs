@@ -23,6 +23,9 @@ public sealed record LastRelease(int Round, string? State)
     /// <inheritdoc cref="ReleaseEntry.Revision"/>
     public int? Revision { get; private init; }
 
+    // That of the last vector in the release record.
+    private int Attempt { get; init; }
+
     // The rounds of the runs that an update has interrupted.
     private int EarlierRounds { get; init; }
 
@@ -32,6 +35,9 @@ public sealed record LastRelease(int Round, string? State)
     /// </summary>
     /// <param name="revision">Null for the signed one.</param>
     public bool IsBefore(int? revision) => Round > 0 && Nullable.Compare(Revision, revision) < 0;
+
+    /// <summary>Whether the record's last vector answers a later attempt than this one.</summary>
+    public bool IsAfter(int round, int attempt) => Round > round || (Round == round && Attempt > attempt);
 
     public LastRelease After(ReleaseEntry entry) => Follow(entry) with { Entries = Entries + 1 };
 
@@ -46,7 +52,8 @@ public sealed record LastRelease(int Round, string? State)
 
     private LastRelease Follow(ReleaseEntry entry) => entry switch
     {
-        { Kind: ReleaseKind.Vector, Round: { } round } => AfterVector(round, entry.State, entry.Revision),
+        { Kind: ReleaseKind.Vector, Round: { } round } =>
+            AfterVector(round, entry.State, entry.Revision) with { Attempt = entry.Attempt ?? 0 },
         { Kind: ReleaseKind.Rejection } => this with { HasRejected = true },
         _ => this,
     };

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using FedActors.Core.Noise;
+using FedActors.Core.Privacy.Clipping;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
@@ -27,6 +29,19 @@ public enum ReleaseKind
 
     /// <summary>The hospital has rejected a sum that failed its check.</summary>
     Rejection = 5,
+
+    /// <summary>A dataset's profile, which all members may read.</summary>
+    Profile = 6,
+}
+
+/// <summary>The noise of one release, from which anyone can recompute its privacy loss.</summary>
+/// <param name="Multiplier">The standard deviation of the noise, divided by the most that one patient adds.</param>
+/// <param name="Sums">The noisy sums that the release follows from.</param>
+/// <param name="Patients">Those that the sums read: <c>training</c>, <c>held-out</c> or <c>all</c>.</param>
+public sealed record ReleaseNoise(double Multiplier, double SamplingRate, long Sums, string Patients)
+{
+    public static ReleaseNoise Describe(StepNoise noise, PatientSets sets) =>
+        new(noise.Multiplier, noise.Privacy.SamplingRate, noise.SumsPerRound, EnumText.Of(sets));
 }
 
 /// <summary>
@@ -72,6 +87,9 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
     /// <summary>The delta of that bound.</summary>
     public double? Delta { get; init; }
 
+    /// <summary>Null without noise, if no patient was read, and in entries from before FedActors 6.0.</summary>
+    public ReleaseNoise? Mechanism { get; init; }
+
     /// <summary>Why a snapshot was deleted, or what a signature says.</summary>
     public string? Note { get; init; }
 
@@ -94,10 +112,21 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
         };
         if (!run.Context.HasNoise)
             return entry;
-        var cost = run.ComputePrivacyCost();
-        var epsilon = double.Parse(NumberText.RoundUp(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture);
-        return entry with { Epsilon = epsilon, Delta = cost.Delta };
+        if (run.Limits.ExcludedHospitals.Contains($"{hospital}"))
+            return entry with { Epsilon = 0, Delta = 0, Note = "Only noise: the job excludes this hospital." };
+        var mechanism = round.Step.Noise is { } noise ? ReleaseNoise.Describe(noise, round.Step.Sets) : null;
+        return entry.WithCost(run.ComputePrivacyCost()) with { Mechanism = mechanism };
     }
+
+    /// <summary>The entry for a dataset's profile.</summary>
+    public static ReleaseEntry DescribeProfile(DatasetProfile profile, string officer, StepNoise noise) =>
+        new ReleaseEntry(ReleaseKind.Profile, officer, Study: "", Job: "", Snapshot: "")
+        {
+            Columns = [.. profile.Columns.Select(column => column.Name)],
+            Noise = EnumText.Of(noise.Privacy.Mode),
+            Mechanism = ReleaseNoise.Describe(noise, PatientSets.All),
+            Note = $"the profile of dataset {profile.Dataset}",
+        }.WithCost(profile.Cost);
 
     /// <summary>The entry for the hospital's signature of a result.</summary>
     /// <param name="statement">What the signature says, in words.</param>
@@ -137,6 +166,12 @@ public sealed record ReleaseEntry(ReleaseKind Kind, string Person, string Study,
         {
             Note = $"The node has started from an old copy of its disk. {loss}",
         };
+
+    private ReleaseEntry WithCost(PrivacyBudget cost) => this with
+    {
+        Epsilon = double.Parse(NumberText.RoundUp(cost.Epsilon, EpsilonDigits), CultureInfo.InvariantCulture),
+        Delta = cost.Delta,
+    };
 
     private static ReleaseEntry Begin(ReleaseKind kind, JobAuthorization authorization) =>
         new(kind, authorization.SignedJob.Author, authorization.Study.Plan.Name, authorization.Terms.Name,

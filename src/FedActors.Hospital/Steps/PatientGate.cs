@@ -31,6 +31,15 @@ internal sealed record PatientGate(Digest JobHash, Digest Snapshot, DataView Vie
         return _chargedPatients;
     }
 
+    /// <summary>Returns the view without patients, for a job whose filter excludes this hospital.</summary>
+    public DataView OpenEmpty(PatientSets sets)
+    {
+        if (_chargedPatients is null || sets != _chargedSets)
+            _chargedPatients = new DataView(View.Data.Restrict(sets));
+        _chargedSets = sets;
+        return _chargedPatients;
+    }
+
     /// <summary>Reserves the hardware that a step on these sets needs. This reads no row.</summary>
     /// <inheritdoc cref="IJobData.ReserveAsync" path="/exception"/>
     public ValueTask<IDisposable?> ReserveAsync(PatientSets sets, CancellationToken cancellationToken)

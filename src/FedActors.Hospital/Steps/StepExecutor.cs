@@ -215,8 +215,10 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
-    private static Result CheckLedger(RunStep task, RoundPrivacy? privacy)
+    private Result CheckLedger(RunStep task, RoundPrivacy? privacy)
     {
+        if (!task.Round.Charges(site.Hospital))
+            return new Prepared(task);
         var refusal = privacy?.CheckCharge(task.Round.CreateChargeRequest(task.Offer.Id));
         return refusal is null ? new Prepared(task) : new PrivacyRefused(task, refusal);
     }
@@ -260,6 +262,8 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
     // Each new attempt at a round is charged again.
     private async ValueTask<Result> ChargeAndAnswerAsync(RunStep task, RoundPrivacy privacy)
     {
+        if (!task.Round.Charges(site.Hospital))
+            return await AnswerWithoutPatientsAsync(task, privacy.Noise);
         var request = task.Round.CreateChargeRequest(task.Offer.Id);
         if (!ChargeReceipt.TryCharge(privacy, request, out var receipt, out var refusal))
             return new PrivacyRefused(task, refusal);
@@ -268,6 +272,18 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         if (task.HasVector)
             return Release(task, update: null);
         return await AnswerPrivatelyAsync(task, receipt, privacy.Noise);
+    }
+
+    // The other hospitals' guarantee counts on this hospital's share of the noise.
+    private async ValueTask<Result> AnswerWithoutPatientsAsync(RunStep task, NoiseSource noise)
+    {
+        if (task.HasVector)
+            return Release(task, update: null);
+        var nobody = _gate!.OpenEmpty(task.Round.Step.Sets);
+        var readiness = await PrepareStepAsync(nobody, task.Round.Step);
+        if (readiness.Fault is { } fault)
+            return new Unfit(task, fault);
+        return await AnswerAsync(task, nobody.Data, readiness, noise);
     }
 
     private async ValueTask<Result> AnswerPrivatelyAsync(RunStep task, ChargeReceipt receipt, NoiseSource noise)

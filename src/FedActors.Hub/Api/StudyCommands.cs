@@ -112,10 +112,15 @@ internal static class StudyCommands
             others.Select(other => UntrustedText.Sanitize($"At {string.Join(", ", other.Hospitals)}, these columns are "
             + "missing or declared differently: "
             + $"{string.Join(", ", ListDifferences(commonVersion, other))}.")).ToList();
+        var lists = catalogue.Lists.Where(list => list.Datasets.Any(dataset => dataset.Name == request.Name)).ToList();
+        var profiles = lists.Select(list => list.Datasets.First(dataset => dataset.Name == request.Name).Profile);
         return new DatasetDetails(
             request.Name, Replies.ListNames(commonVersion.Hospitals), dictionary, commonVersion.Columns,
-            commonVersion.Signature,
-            [.. notes]);
+            commonVersion.Signature, [.. notes])
+        {
+            Budgets = [.. lists.Select(list => list.Budget).OfType<BudgetStatement>()],
+            Profiles = [.. profiles.OfType<DatasetProfile>()],
+        };
     }
 
     private static async Task<ImmutableArray<SchedulerProtocol.StudyView>> AskStudiesAsync(

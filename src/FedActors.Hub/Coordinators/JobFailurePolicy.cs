@@ -105,7 +105,7 @@ internal static class JobFailurePolicy
         var fix = first.Reason switch
         {
             DropReason.ReserveSpent =>
-                "The job cannot continue, and its epsilon stays spent. Submit it under another name, with a higher "
+                "The job cannot continue, and its releases stay spent. Submit it under another name, with a higher "
                 + "job.privacy.spare. If the study has too little budget left for that, amend the study first.",
             DropReason.PrivacyRefused =>
                 "Each hospital's policy and ledger decide this, not the hub. Ask these hospitals' data officers and, "

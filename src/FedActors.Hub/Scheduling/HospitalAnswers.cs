@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -30,7 +29,7 @@ internal sealed class HospitalAnswers
     /// <summary>Null if the last question is answered.</summary>
     public DateTimeOffset? AwaitedSince { get; set; }
 
-    public ImmutableArray<OfferedDataset>? Datasets { get; set; }
+    public DatasetsListed? Datasets { get; set; }
 
     /// <summary>Whether the hospital has kept the request, or has refused it for good.</summary>
     public bool Has(Digest request) =>
@@ -58,7 +57,8 @@ internal sealed class HospitalAnswers
     /// <param name="version">Of the hospital's software.</param>
     public void Remember(RequestVerdict answer, bool isKept, string version)
     {
-        Answers[answer.Request] = answer with { Reason = UntrustedText.Sanitize(answer.Reason) };
+        var budget = answer.Budget?.IsWellFormed() == true ? answer.Budget : null;
+        Answers[answer.Request] = answer with { Reason = UntrustedText.Sanitize(answer.Reason), Budget = budget };
         if (isKept)
             Unknown.Remove(answer.Request);
         if (IsNotUnderstood(answer) && SoftwareVersion.IsEarlier(version))

@@ -87,7 +87,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
             return null;
         return new Fault(StudyFaults.JobInterrupted,
             $"The job cannot continue, because {string.Join(", ", updated)} updated to a newer revision of its "
-                + "analysis. Its epsilon stays spent.", "", "To run it again, give it a new name.");
+                + "analysis. What it has released stays spent.", "", "To run it again, give it a new name.");
     }
 
     /// <summary>Why the job can never begin, even if all absent hospitals return and all pending ones approve it. Null

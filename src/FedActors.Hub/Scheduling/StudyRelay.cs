@@ -135,7 +135,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     public void OnDatasets(DatasetsListed listed)
     {
-        FindPartner(listed.Hospital).Datasets = listed.Datasets;
+        FindPartner(listed.Hospital).Datasets = listed;
         MarkAnswered(listed.Hospital, person => person.WantsDatasets);
     }
 
@@ -264,13 +264,13 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private SchedulerProtocol.Datasets DescribeDatasets()
     {
         var known = Hospitals.Members.Where(HasSignedDatasets).ToImmutableArray();
-        var lists = known.Select(hospital => new DatasetsListed(hospital, FindPartner(hospital).Datasets!.Value));
+        var lists = known.Select(hospital => FindPartner(hospital).Datasets!);
         return new SchedulerProtocol.Datasets([.. lists], Hospitals.Members.RemoveRange(known));
     }
 
     // A client refuses a false signature, and one from a former key. So the hub offers no such dictionary.
-    private bool HasSignedDatasets(HospitalId hospital) => FindPartner(hospital).Datasets is { } datasets
-        && datasets.All(dataset => dataset.IsSignedBy(hospital, scheduler.Hub.Identity.Roster));
+    private bool HasSignedDatasets(HospitalId hospital) => FindPartner(hospital).Datasets is { } listed
+        && listed.IsSigned(scheduler.Hub.Identity.Roster);
 
     private SchedulerProtocol.Studies DescribeStudies() =>
         new([.. scheduler.State.Proposals.GroupBy(proposal => proposal.Study.Plan.Name).Select(Describe)]);

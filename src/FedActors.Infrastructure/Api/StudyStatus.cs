@@ -35,6 +35,9 @@ public record StudyStatus : HubReply
     {
         /// <summary>Null if the hospital has never approved the study.</summary>
         public StudyProtocol.StudyUse? Use { get; init; }
+
+        /// <summary>Null if the study has no privacy budget, or the hospital has stated none.</summary>
+        public BudgetStatement? Budget { get; init; }
     }
 
     /// <summary>Describes a study by its newest version and the hospitals' answers about it.</summary>
@@ -62,9 +65,17 @@ public record StudyStatus : HubReply
             var answer = answers.FirstOrDefault(entry => entry.Hospital == hospital)?.Answer;
             var word = answer is null ? "not-heard" : plan.FormatVerdict(answer.Verdict);
             var name = $"{hospital}";
-            return new Approval(name, word, answer?.Reason, away.Contains(name)) { Use = answer?.Use };
+            return new Approval(name, word, answer?.Reason, away.Contains(name))
+            {
+                Use = answer?.Use,
+                Budget = answer?.Budget,
+            };
         }
     }
+
+    /// <summary>The privacy budgets that the hospitals have stated.</summary>
+    public ImmutableArray<BudgetStatement> ListBudgets() =>
+        [.. Hospitals.Select(approval => approval.Budget).OfType<BudgetStatement>()];
 
     /// <summary>The hospitals that have replaced the data of this job, each with its present snapshot.</summary>
     /// <param name="job">STUDY.JOB.</param>

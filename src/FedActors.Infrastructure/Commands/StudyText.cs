@@ -8,7 +8,7 @@ using FedActors.Protocol.Text;
 namespace FedActors.Infrastructure.Commands;
 
 /// <summary>Formats studies and data dictionaries for display.</summary>
-internal static class StudyText
+public static class StudyText
 {
     /// <summary>The first line of <c>study propose</c>, <c>amend</c> and <c>retract</c>.</summary>
     public static string FormatProposal(OperatorRequest.ProposeStudy request, StudyDetails study)
@@ -29,7 +29,21 @@ internal static class StudyText
     {
         var heading = $"Dataset {dataset.Name} at {string.Join(", ", dataset.Hospitals)}";
         var lines = dataset.Dictionary.TrimEnd().Split('\n').Select(UntrustedText.Sanitize).Concat(dataset.Differences);
-        return string.Join('\n', lines.Prepend(heading));
+        return string.Join('\n', [heading, .. lines, .. ListBudgets(dataset.Budgets), .. ListProfiles(dataset)]);
+    }
+
+    /// <summary>The hospitals' profiles side by side.</summary>
+    public static IEnumerable<string> ListProfiles(IReadOnlyList<DatasetProfile> profiles)
+    {
+        var sizes = profiles.Select(string[] (profile) =>
+        [
+            profile.Hospital, profile.FormatPatients(), $"± {profile.FormatShare(profile.CountMargin)}",
+            Invariant($"{profile.Taken:yyyy-MM-dd}"),
+        ]);
+        yield return "\nProfile. All figures contain privacy noise, and the margins of error are for 95%.";
+        yield return FormatTable(["HOSPITAL", "PATIENTS", "MARGIN OF EACH SHARE", "RELEASED"], sizes);
+        foreach (var table in ProfileTable.List(profiles))
+            yield return $"\n{FormatTable(table.ListHeadings(), table.ListRows())}";
     }
 
     public static string Write(StudyListing listing)
@@ -77,6 +91,8 @@ internal static class StudyText
         if (plan.Budget is not null)
             yield return $"Unplanned:    {NumberText.Plural(plan.UnplannedJobs, "job")} with differential privacy "
                 + "may run without review";
+        if (!plan.AllowsNetworks())
+            yield return "Networks:     excluded";
         yield return Invariant($"Ends:         {plan.Ends:yyyy-MM-dd}");
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Sanitize(version.Reason)} ({version.Author}, "
@@ -85,11 +101,43 @@ internal static class StudyText
             [approval.Hospital, approval.Answer, $"{approval.Use?.Snapshot.Name}", $"{approval.Use?.JobsLeft}",
                 Explain(approval)]);
         yield return $"\n{TerminalTable.Of(["HOSPITAL", "ANSWER", "DATA", "LEFT TO EXPLORE", ""], answers)}";
+        foreach (var line in ListBudgets(study.ListBudgets()))
+            yield return line;
         var stages = study.Jobs.Select(string[] (job) =>
             [job.Name, job.Stage, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);
         if (!study.Jobs.IsEmpty)
             yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
     }
+
+    private static IEnumerable<string> ListBudgets(ImmutableArray<BudgetStatement> budgets)
+    {
+        if (BudgetStatement.FindStudyBudget(budgets) is { } study)
+            yield return $"\nWith its planned and earlier jobs, the study's budget is {study}.";
+        if (budgets.IsEmpty)
+            yield break;
+        var rows = budgets.Select(string[] (budget) =>
+        [
+            budget.Hospital, budget.Left.FormatUsed(), $"epsilon {budget.Left.FormatLargest()}",
+            Invariant($"{budget.Left.JobsOfEpsilonOne:#,0}"), $"epsilon {NumberText.Of(budget.PerJob.Epsilon)}",
+        ]);
+        yield return "\nLifetime privacy budget, for all studies together:";
+        yield return FormatTable(["HOSPITAL", "USED", "LARGEST JOB", "JOBS OF EPSILON 1", "LIMIT PER JOB"], rows);
+    }
+
+    private static IEnumerable<string> ListProfiles(DatasetDetails dataset)
+    {
+        var lines = dataset.Profiles.IsEmpty ? [] : ListProfiles(dataset.Profiles).ToList();
+        if (dataset.Hospitals.Except(dataset.Profiles.Select(profile => profile.Hospital)).ToList() is [_, ..] others)
+            lines.Add($"\nNo profile from {string.Join(", ", others)}. A data officer releases one with 'fedactors "
+                + "datasets profile'.");
+        if (dataset.Profiles.Length > 1 && dataset.Findings.IsEmpty)
+            lines.Add("\nThe profiles show no empty column, other unit or swapped code.");
+        return lines.Concat(dataset.Findings.Select(finding => $"\nWarning: {UntrustedText.Sanitize(finding.Text)}"));
+    }
+
+    private static string FormatTable(string[] headings, IEnumerable<string[]> rows) => TerminalTable.Of(
+        Array.ConvertAll(headings, UntrustedText.Sanitize),
+        rows.Select(row => Array.ConvertAll(row, UntrustedText.Sanitize)));
 
     private static string ListNames(ImmutableArray<NamedExpression> definitions) =>
         UntrustedText.Sanitize(

@@ -76,11 +76,19 @@ public static class ProtocolRecords
         Message<StudyProtocol.StudyRelayed>("study-relayed/1", "Study"),
         Message<StudyProtocol.JobRelayed>("job-relayed/1", "Job"),
         Message<StudyProtocol.DatasetsRequested>("datasets-wanted/1"),
-        Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets"),
+        Message<StudyProtocol.DatasetsListed>("datasets-listed/1", "Hospital", "Datasets", "Budget"),
         Part<StudyProtocol.RequestVerdict>(
-            "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature", "Revision"),
+            "Request", "Verdict", "Reason", "Number", "IsUnused", "Readers", "Use", "Signature", "Revision", "Budget"),
         Part<StudyProtocol.StudyUse>("Snapshot", "JobsLeft", "Reviews", "Outdated", "Held", "Begun", "Today"),
-        Part<OfferedDataset>("Name", "Columns", "Signature"),
+        Part<OfferedDataset>("Name", "Columns", "Signature", "Profile"),
+        Part<DatasetProfile>(
+            "Hospital", "Dataset", "Taken", "Cost", "Patients", "PatientsMargin", "CountMargin", "Columns",
+            "Signature"),
+        Part<ColumnHistogram>("Name", "Bins", "Edges", "Counts", "Missing"),
+        Part<BudgetStatement>(
+            "Hospital", "Left", "Lifetime", "PerJob", "NominalPatients", "Totals", "Study", "Signature"),
+        Part<BudgetLeft>("UsedShare", "LargestJob", "JobsOfEpsilonOne"),
+        Part<PrivacyTotals>("RenyiOrder", "Delta", "IsExact", "Divergence", "MuSquared", "Pairs"),
 
         Message<ResultProtocol.ResultRequested>("result-wanted/1", "Id", "Generation"),
         Message<ResultProtocol.ResultProposed>("result-proposed/1", "Id", "Hospital", "Result"),
@@ -98,7 +106,7 @@ public static class ProtocolRecords
         Part<StudyPlan>(
             "Name", "Purpose", "Ethics", "Ends", "People", "Hospitals", "Dataset", "Columns", "Jobs", "Budget",
             "Version", "Reason", "IsRetracted", "Title", "Legal", "Variables", "Populations", "Explore",
-            "MinimumCount", "UnplannedJobs"),
+            "MinimumCount", "UnplannedJobs", "Networks"),
         Part<LegalFacts>("Controller", "Basis", "Permit", "Contact"),
         Part<NamedExpression>("Name", "Is", "Label", "Unit", "Step"),
         Part<ExploratoryJobs>("Analyses", "Jobs"),

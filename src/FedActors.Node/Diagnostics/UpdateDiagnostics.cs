@@ -32,8 +32,8 @@ internal sealed class UpdateDiagnostics(DoctorReport report, NodeOptions options
         var consequence = job switch
         {
             { HasNoise: false } => "starts again when all its hospitals have updated",
-            { IsExact: false, Rounds: > 0 } => "ends with its last model, and its epsilon stays spent",
-            _ => "ends without a result, and its epsilon stays spent",
+            { IsExact: false, Rounds: > 0 } => "ends with its last model, and its releases stay spent",
+            _ => "ends without a result, and its releases stay spent",
         };
         return new Fault(StudyFaults.JobInterrupted,
             $"This version has a newer revision of the job's analysis. Once it runs here, the job {consequence}.", "",

@@ -154,7 +154,7 @@ public static class NodeHosting
         services.AddSingleton<HospitalRole>().AddSingleton<IAlertSource, WaitingApprovals>();
         AddCheck<HospitalHealthCheck>(services, "hospital");
         services.AddHostedService<SnapshotSweep>().AddHostedService<StudyLogWatcher>()
-            .AddHostedService<OptOutWatcher>();
+            .AddHostedService<OptOutWatcher>().AddHostedService<ProfileWatcher>();
         services.AddSingleton<IRunningHospital, RunningHospital>();
         services.AddSingleton<HospitalConsole>().AddHostedService<ConsoleService>();
     }

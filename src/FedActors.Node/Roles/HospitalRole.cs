@@ -349,8 +349,11 @@ internal sealed class HospitalRole : INodeRole
         var offered = ImmutableArray.CreateBuilder<OfferedDataset>();
         foreach (var dataset in ReadDatasets().Where(dataset => !IsStillUnidentified(dataset)))
         {
-            if (TryRead(dataset.ReadDictionary) is { } dictionary)
-                offered.Add(new OfferedDataset(dataset.Name, dictionary.Entries));
+            if (TryRead(dataset.ReadDictionary) is not { } dictionary)
+                continue;
+            var stored = StudyLog.Read().GetProfile(dataset.Name).Released;
+            var profile = stored is null ? null : stored with { Hospital = _identity.Name };
+            offered.Add(new OfferedDataset(dataset.Name, dictionary.Entries) { Profile = profile });
         }
         return offered.ToImmutable();
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -22,7 +23,7 @@ namespace FedActors.Protocol.Messages;
 /// </code>
 /// The answers only help the hub to schedule: a hospital checks every offer against its own records, so the hub gains
 /// nothing by inventing one. Answers about a study are signed, because the hub forwards them to researchers. No answer
-/// depends on patient data.
+/// depends on patient data, except through differentially private releases.
 /// </summary>
 public static class StudyProtocol
 {
@@ -49,7 +50,17 @@ public static class StudyProtocol
     public sealed record DatasetsRequested : IStudyQuestion;
 
     /// <summary>Hospital → scheduler. Dictionaries are public within the federation.</summary>
-    public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital;
+    public sealed record DatasetsListed(HospitalId Hospital, ImmutableArray<OfferedDataset> Datasets) : IFromHospital
+    {
+        /// <summary>Null if the hospital has no ledger, or runs a release before 6.0.</summary>
+        public BudgetStatement? Budget { get; init; }
+
+        /// <summary>Whether the hospital has signed each dictionary, each profile and the budget.</summary>
+        public bool IsSigned(Roster roster) => Budget?.IsSignedBy(Hospital, roster) != false
+            && Datasets.All(dataset => dataset.IsSignedBy(Hospital, roster))
+            && Datasets.All(dataset => dataset.Profile is not { } profile
+                || profile.Dataset == dataset.Name && profile.IsSignedBy(Hospital, roster));
+    }
 
     /// <summary>What has become of a study at one hospital.</summary>
     /// <param name="JobsLeft">The exploratory jobs that could still run without a decision.</param>
@@ -93,6 +104,11 @@ public static class StudyProtocol
         /// <summary>For a job: as <see cref="JobAuthorization.Revision"/>.</summary>
         public int? Revision { get; init; }
 
+        /// <summary>For the newest version of a study with a privacy budget. It has a signature of its own, because an
+        /// older hub does not forward it.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public BudgetStatement? Budget { get; init; }
+
         /// <summary>For a study: the hospital's signature of all other values. Otherwise default.</summary>
         public Signature Signature { get; init; }
 
@@ -108,12 +124,13 @@ public static class StudyProtocol
         public RequestVerdict SignedBy(SigningKey key)
         {
             var safe = this with { Reason = UntrustedText.Sanitize(Reason) };
-            return safe with { Signature = key.Sign(safe.ComputeHash()) };
+            return safe with { Signature = key.Sign(safe.ComputeHash()), Budget = Budget?.SignedBy(key, Request) };
         }
 
         /// <summary>Whether this member has signed exactly this answer.</summary>
         public bool IsSignedBy(HospitalId hospital, Roster roster) =>
-            roster.KeyOf(hospital)?.Verify(ComputeHash(), Signature) == true;
+            roster.KeyOf(hospital)?.Verify(ComputeHash(), Signature) == true
+            && Budget?.IsSignedBy(hospital, roster, Request) != false;
 
         public override string ToString() => Number is { } number ? $"{number.Code()}: {Reason}" : Reason;
 

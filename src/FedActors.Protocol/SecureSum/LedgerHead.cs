@@ -10,7 +10,7 @@ namespace FedActors.Protocol.SecureSum;
 /// </summary>
 /// <param name="Sequence">Number of the last record, from 0.</param>
 /// <param name="Hash">SHA-256 of the last record. It also covers all earlier records, because they are chained.</param>
-/// <param name="Spent">Total of all jobs that were ever granted.</param>
+/// <param name="Spent">Total of all jobs that were ever granted, including what they have returned since.</param>
 public readonly record struct LedgerHead(long Sequence, Digest Hash, PrivacyBudget Spent)
 {
     /// <summary>The form that <c>privacy reconcile --witness</c> reads.</summary>

@@ -14,7 +14,11 @@ public sealed record OfferedDataset(string Name, ImmutableArray<DeclaredColumn> 
     /// <summary>Default until the hospital has signed.</summary>
     public Signature Signature { get; init; }
 
-    public OfferedDataset SignedBy(SigningKey key) => this with { Signature = key.Sign(ComputeHash()) };
+    /// <summary>Null unless the data officer has released one. It has a signature of its own.</summary>
+    public DatasetProfile? Profile { get; init; }
+
+    public OfferedDataset SignedBy(SigningKey key) =>
+        this with { Signature = key.Sign(ComputeHash()), Profile = Profile?.SignedBy(key) };
 
     /// <summary>Whether this member has signed the name and every key of every column.</summary>
     public bool IsSignedBy(HospitalId hospital, Roster roster) =>

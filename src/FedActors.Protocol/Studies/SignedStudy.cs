@@ -51,6 +51,8 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
             job.Terms.WriteTo(writer.Digest(job.Hash));
         if (Plan.Budget is { } budget)
             writer.Double(budget.Epsilon).Double(budget.Delta);
+        if (Plan.Networks is { } networks)
+            writer.Flag(networks);
         return writer.ToDigest();
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -56,6 +57,13 @@ public sealed record StudyPlan(
     /// <summary>Results without noise round their counts to multiples of this number. Each job of the study has it.
     /// </summary>
     public int MinimumCount { get; init; } = DefaultMinimumCount;
+
+    /// <summary>False if no job of the study may run a neural network. Otherwise null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? Networks { get; init; }
+
+    /// <summary>Whether a job of the study may run a neural network.</summary>
+    public bool AllowsNetworks() => Networks != false;
 
     /// <summary>Whether this is the name of <see cref="HospitalColumn"/>.</summary>
     public static bool IsHospital(string column) => column.Equals(HospitalColumn, StringComparison.OrdinalIgnoreCase);

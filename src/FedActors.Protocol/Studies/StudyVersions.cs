@@ -52,7 +52,7 @@ public static class StudyVersions
             && IsSubset(plan.Variables, before.Variables) && IsSubset(plan.Populations, before.Populations);
         var hasNoNewJobs = IsSubset(plan.Jobs.Select(job => job.Hash), before.Jobs.Select(job => job.Hash))
             && IsSubset(plan.Explore.Analyses, before.Explore.Analyses) && plan.Explore.Jobs <= before.Explore.Jobs
-            && plan.UnplannedJobs <= before.UnplannedJobs;
+            && plan.UnplannedJobs <= before.UnplannedJobs && (!plan.AllowsNetworks() || before.AllowsNetworks());
         var hasNoMoreBudget = plan.Budget is not { } budget
             || budget.Epsilon <= before.Budget?.Epsilon && budget.Delta <= before.Budget?.Delta;
         var hasSameSums = plan.Hospitals.SequenceEqual(before.Hospitals) && plan.MinimumCount == before.MinimumCount;

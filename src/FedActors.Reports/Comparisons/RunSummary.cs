@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using FedActors.Core.Results;
 using FedActors.Learning.Trainers;
+using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
 using FedActors.Statistics.Evaluation;
 using FedActors.Statistics.Evaluation.Measures;
@@ -232,8 +233,11 @@ public sealed record PrivacySummary(
 /// <param name="Budget">The most that the hospital's policy allows for all jobs together.</param>
 public sealed record HospitalPrivacy(string Hospital, double Epsilon, double Delta, double Budget)
 {
-    /// <summary>What later jobs may still spend.</summary>
-    public double Left => Math.Max(0, Budget - Epsilon);
+    /// <summary>What later jobs may still spend. Null in a summary from before FedActors 6.0.</summary>
+    public BudgetLeft? Remaining { get; init; }
+
+    /// <summary>The epsilon of the largest job that still fits.</summary>
+    public double? Left => Remaining?.LargestJob.Epsilon;
 }
 
 /// <summary>Bytes over all hospitals and rounds. Up is from a hospital to the hub.</summary>

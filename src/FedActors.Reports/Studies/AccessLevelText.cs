@@ -34,13 +34,18 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     /// <summary>Whether a hospital's own node writes the text. A dossier is written for all hospitals.</summary>
     public bool IsAtHospital { get; init; }
 
+    /// <summary>Whether the hospital has no Python environment, so that it accepts no network unseen.</summary>
+    public bool LacksEnvironment { get; init; }
+
     private ImmutableArray<HospitalId> Hospitals => plan.Hospitals;
 
     private bool HasExactSums => Access.Level > AccessLevel.Private;
 
     // An unplanned job may bring a network, and so may a job that explores at the level trusted.
-    private bool MayRunNetwork =>
-        jobs.Any(job => job.Limits.RunsNetwork) || plan.UnplannedJobs > 0 || Access.Level == AccessLevel.Trusted;
+    private bool MayRunNetwork => jobs.Any(job => job.Limits.RunsNetwork)
+        || (AllowsUnseenNetworks && (plan.UnplannedJobs > 0 || Access.Level == AccessLevel.Trusted));
+
+    private bool AllowsUnseenNetworks => plan.AllowsNetworks() && !LacksEnvironment;
 
     private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.UnplannedJobs > 0);
 
@@ -146,7 +151,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
         yield return new("Privacy budget",
             $"Jobs may spend {budget} in total. "
                 + $"That is {RateProtection(budget.Epsilon, budget.Delta)} protection, provided "
-                + $"{CollusionClause} with the hub. Spent budget is never restored. Epsilon does not cover exact "
+                + $"{CollusionClause} with the hub. What is released stays spent. Epsilon does not cover exact "
                 + "results from any study.");
         yield return new("Timing and failures", SideChannels);
     }
@@ -214,7 +219,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             yield return new Fact("UNPLANNED JOBS",
                 $"Up to {NumberText.Plural(plan.UnplannedJobs, "job")} with differential privacy may run without an "
                     + "officer's review, so nobody can check whether one is crafted to reveal a patient's data "
-                    + "through its duration or failure. Such a job may supply its own network and initial weights.");
+                    + "through its duration or failure. Such a job may supply its own "
+                    + (AllowsUnseenNetworks ? "network and initial weights." : "initial weights."));
         if (MayShowHospitals)
             yield return CreateRisk(
                 "BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
@@ -249,9 +255,9 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             + "this, and nothing on this page would reveal it.";
         if (ListJobNames(job => job.Limits.RunsNetwork) is [_, ..] networks)
             text += $" {NameJobs(networks)}";
-        if (plan.UnplannedJobs > 0)
+        if (AllowsUnseenNetworks && plan.UnplannedJobs > 0)
             text += " Any unplanned job may include a network.";
-        if (Access.Level == AccessLevel.Trusted)
+        if (AllowsUnseenNetworks && Access.Level == AccessLevel.Trusted)
             text += " At the trusted level, assume that the study can run a network.";
         return text;
     }

@@ -36,6 +36,8 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
     private static string Describe(ExploratoryJobs explore) =>
         explore.Jobs == 0 ? "" : $"{explore.Jobs} jobs: {string.Join(", ", explore.Analyses)}";
 
+    private static string DescribeNetworks(StudyPlan plan) => plan.AllowsNetworks() ? "allowed" : "excluded";
+
     // Returns the plan's columns that the other plan does not cover. The column hospital is a special case, because no
     // pattern covers it.
     private static IEnumerable<string> ListColumnsNotIn(StudyPlan plan, StudyPlan other) => plan.Columns.Where(
@@ -87,6 +89,7 @@ public sealed class StudyChanges(StudyDescription before, StudyDescription after
         .. FactIfChanged("Exploratory jobs without differential privacy", Describe(Old.Explore), Describe(New.Explore)),
         .. FactIfChanged("Privacy budget", $"{Old.Budget}", $"{New.Budget}"),
         .. FactIfChanged("Unplanned jobs", $"{Old.UnplannedJobs}", $"{New.UnplannedJobs}"),
+        .. FactIfChanged("Neural networks", DescribeNetworks(Old), DescribeNetworks(New)),
     ];
 
     private IEnumerable<Fact> ListRemoved() =>

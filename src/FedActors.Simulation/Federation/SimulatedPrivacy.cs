@@ -10,6 +10,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Federation;
 
@@ -97,6 +98,10 @@ internal sealed class SimulatedPrivacy : IDisposable
     /// <summary>The spent budget of each hospital over all jobs, and its limit.</summary>
     public IEnumerable<(HospitalId Hospital, PrivacyBudget Spent, PrivacyBudget Limit)> Spent => _sites.Select(pair =>
         (pair.Key, pair.Value.Ledger?.Ledger.Spent ?? default, pair.Value.Policy.Lifetime));
+
+    /// <summary>What remains of a hospital's budget; null if its ledger could not be opened.</summary>
+    public BudgetLeft? DescribeBudget(HospitalId hospital) =>
+        _sites[hospital].Ledger?.Ledger.OpenAccount(_sites[hospital].Policy.Lifetime).Describe();
 
     /// <summary>The fault that has ended a job. If a ledger has refused the job, the fault names the ledgers' folder:
     /// a simulation has no data officers to ask.</summary>

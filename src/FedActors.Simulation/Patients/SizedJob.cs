@@ -1,10 +1,14 @@
+using System.Collections.Immutable;
+using FedActors.Client.Files;
 using FedActors.Client.JobFiles;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Datasets.Faults;
+using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
 using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Simulation.Patients;
 
@@ -27,6 +31,13 @@ public sealed record SizedJob(AnalysisRun Run)
     /// <summary>The job with its patients; null if it trains, or if its data are not there.</summary>
     public OpenedJob? Opened { get; init; }
 
+    /// <summary>The profiles that stand in for the job's data; empty if there are data, or no profiles.</summary>
+    public ImmutableArray<DatasetProfile> Profiles { get; init; } = [];
+
+    /// <summary>The patients of all <see cref="Profiles"/>; null if there is no profile.</summary>
+    public long? ProfiledPatients =>
+        Profiles.IsEmpty ? null : Math.Max(1, Profiles.Sum(profile => Math.Max(0, profile.Patients)));
+
     /// <summary>Reads the job of the file that the options name.</summary>
     /// <exception cref="FaultException">The job or its data have faults.</exception>
     public static SizedJob Read(JobFile file, SimulationOptions options, CancellationToken cancellationToken)
@@ -40,7 +51,7 @@ public sealed record SizedJob(AnalysisRun Run)
         if (run is null)
             return Measure(OpenedJob.Open(file, options, cancellationToken));
         if (!file.HasData || !file.Trains && !run.Context.HasNoise)
-            return Guess(run);
+            return Guess(run, file);
         try
         {
             return file.Trains
@@ -50,15 +61,30 @@ public sealed record SizedJob(AnalysisRun Run)
         // A data officer has the job file, but not the researcher's data.
         catch (FaultException e) when (options.DataDirectory is null && e.Faults.All(IsAboutMissingData))
         {
-            return Guess(run);
+            return Guess(run, file);
         }
     }
 
     // The fewest hospitals have the most noise.
-    private static SizedJob Guess(AnalysisRun run)
+    private static SizedJob Guess(AnalysisRun run, JobFile file)
     {
-        var hospitals = Math.Max(run.Context.Participation.GetMinHospitals(), run.Context.Privacy.MinimumSurvivors);
-        return new SizedJob(run) { RequiredSampleSize = run.ComputeRequiredSampleSize(hospitals, []) };
+        var job = new SizedJob(run) { Profiles = ProfileFile.ReadBeside(file.DictionaryPath) };
+        var fewest = Math.Max(run.Context.Participation.GetMinHospitals(), run.Context.Privacy.MinimumSurvivors);
+        var hospitals = Math.Max(fewest, job.Profiles.Length);
+        var need = run.ComputeRequiredSampleSize(hospitals, []);
+        if (job.ProfiledPatients is not { } patients)
+            return job with { RequiredSampleSize = need };
+        if (need is not null)
+            return job with { RequiredSampleSize = need with { GivenPatients = patients } };
+        if (!file.Trains || !run.Context.HasNoise || run.Model is not ITableModel model)
+            return job;
+        var trained = Math.Max(1, (long)(patients * (1 - run.Limits.HeldOut)));
+        var invited = run.Context.Participation.CountInvited(hospitals);
+        return job with
+        {
+            Run = file.Check(run.Context with { Settings = run.Context.Settings with { Patients = trained } }),
+            Size = new JobSize(invited, trained, model.Metadata.Layout.Length),
+        };
     }
 
     private static SizedJob Measure(OpenedJob job)

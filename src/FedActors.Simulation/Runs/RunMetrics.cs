@@ -182,7 +182,10 @@ internal static class RunMetrics
         var mode = noise.Privacy.Mode;
         var cost = job.Run.ComputePrivacyCost();
         var spent = privacy.Spent.Select(item =>
-            new HospitalPrivacy($"{item.Hospital}", item.Spent.Epsilon, item.Spent.Delta, item.Limit.Epsilon));
+            new HospitalPrivacy($"{item.Hospital}", item.Spent.Epsilon, item.Spent.Delta, item.Limit.Epsilon)
+            {
+                Remaining = privacy.DescribeBudget(item.Hospital),
+            });
         var multiplier = result.Privacy.NoiseMultiplier ?? noise.Multiplier;
         return new PrivacySummary(EnumNames.Of(mode), cost.Epsilon, cost.Delta, multiplier, [.. spent])
         {

@@ -28,7 +28,8 @@ public static class StudySimulation
             var name = Path.GetFileNameWithoutExtension(path);
             try
             {
-                var own = LocateModel(options with { JobFile = path, Study = study }, outcomes);
+                var overrides = StudyFile.ListShareOverrides(options.JobFile, path).AddRange(options.Overrides);
+                var own = LocateModel(options with { JobFile = path, Study = study, Overrides = overrides }, outcomes);
                 var file = own.OpenFile();
                 name = file.Read().ShortName;
                 var folder = Path.Combine(options.FolderOf(study.Name), name);

@@ -26,6 +26,8 @@ internal sealed class SimulatedLedger(FaultSimulator world, string scope) : ISto
     public LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now) =>
         Store(Ledger.Charge(request, limit, now));
 
+    public LedgerDecision Return(long grant, DateTimeOffset now) => Store(Ledger.Return(grant, now));
+
     public LedgerDecision Witness(SignedLedgerHead held, SigningPublicKey own, DateTimeOffset now)
     {
         _hashes[Ledger.Head.Sequence] = Ledger.Head.Hash;

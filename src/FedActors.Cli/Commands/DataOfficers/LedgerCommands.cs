@@ -11,6 +11,7 @@ using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.DataOfficers;
@@ -166,21 +167,23 @@ internal static class LedgerCommands
         ["scope"] = ledger.Scope,
         ["spent"] = BudgetToJson(ledger.SpentUnder(cap)),
         ["cap"] = BudgetToJson(cap),
-        ["left"] = BudgetToJson(GetRemainingBudget(ledger, cap)),
+        ["left"] = LeftToJson(ledger.OpenAccount(cap).Describe()),
         ["roundsLeft"] = ledger.Grants.Any() ? ledger.Grants.Sum(grant => grant.RemainingReleases) : null,
         ["headHash"] = ledger.Head.Hash.ToString(),
         ["headSequence"] = ledger.Head.Sequence,
         ["head"] = $"{ledger.Head}",
         ["composition"] = ledger.Rule.RenyiOrder is { } order ? $"renyi order {order}" : "basic",
+        ["exactGaussian"] = ledger.Rule.IsExact,
         ["jobs"] = new JsonArray([.. ledger.Grants.Select(grant => new JsonObject
         {
             ["job"] = grant.Job,
             ["planHash"] = grant.PlanHash.ToString(),
             ["granted"] = grant.At.ToString("O", CultureInfo.InvariantCulture),
-            ["epsilon"] = grant.CountsAgainstLimit ? grant.Terms.Cost.Epsilon : 0,
-            ["delta"] = grant.CountsAgainstLimit ? grant.Terms.Cost.Delta : 0,
+            ["epsilon"] = grant.CountedTerms?.Cost.Epsilon ?? 0,
+            ["delta"] = grant.CountedTerms?.Cost.Delta ?? 0,
             ["declaredOnly"] = grant.Terms.Release is DpEvent.DeclaredGaussian,
             ["charged"] = grant.Charged,
+            ["returned"] = grant.ReturnedAt is null ? 0 : grant.Terms.Releases - grant.Charged,
             ["roundsLeft"] = grant.RemainingReleases,
             ["lastRound"] = grant.Round,
         })]),
@@ -191,12 +194,13 @@ internal static class LedgerCommands
     private static JsonObject BudgetToJson(PrivacyBudget budget) =>
         new() { ["epsilon"] = budget.Epsilon, ["delta"] = budget.Delta };
 
-    // Under Renyi composition all jobs share one delta, so no job uses it up.
-    private static PrivacyBudget GetRemainingBudget(PrivacyLedger ledger, PrivacyBudget cap)
+    // Epsilon and delta are those of the largest job that fits.
+    private static JsonObject LeftToJson(BudgetLeft left)
     {
-        var spent = ledger.SpentUnder(cap);
-        var delta = ledger.Rule.RenyiOrder is null ? Math.Max(0, cap.Delta - spent.Delta) : cap.Delta;
-        return new PrivacyBudget(Math.Max(0, cap.Epsilon - spent.Epsilon), delta);
+        var document = BudgetToJson(left.LargestJob);
+        document["usedShare"] = left.UsedShare;
+        document["jobsOfEpsilonOne"] = left.JobsOfEpsilonOne;
+        return document;
     }
 
     private static void Print(TextWriter output, PrivacyLedger ledger, PrivacyBudget cap, bool isCapFromLedger)
@@ -209,7 +213,7 @@ internal static class LedgerCommands
         if (isCapFromLedger)
             capSource = ledger.Grants.Any() ? "as of the last grant" : "as of the ledger's creation";
         PrintLine("cap", $"{cap}, {capSource}");
-        PrintLine("left", $"{GetRemainingBudget(ledger, cap)}");
+        PrintLine("budget", $"{ledger.OpenAccount(cap).Describe()}");
         if (spent.Epsilon > cap.Epsilon || spent.Delta > cap.Delta)
             PrintLine("above the cap",
                 "No new job with differential privacy can run until the data officer raises epsilon-lifetime or "
@@ -225,9 +229,14 @@ internal static class LedgerCommands
                 { CountsAgainstLimit: false } => "given back",
                 { Terms.Release: DpEvent.DeclaredGaussian } =>
                     $"{grant.Terms.Cost} ({DpEvent.DeclaredGaussian.Caveat})",
-                _ => $"{grant.Terms.Cost}",
+                _ => $"{grant.CountedTerms!.Cost}",
             };
-            var closed = grant.IsClosed ? ", closed" : "";
+            var closed = grant switch
+            {
+                { IsClosed: true } => ", closed",
+                { ReturnedAt: not null } => ", the rest returned",
+                _ => "",
+            };
             PrintLine("job", $"{grant.Job}: {cost}, {grant.Charged} of {grant.Terms.Releases} units charged{closed}, "
                 + Invariant($"granted {grant.At:yyyy-MM-dd}"));
         }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using FedActors.Cli.Output;
 using FedActors.Core.Results;
@@ -6,6 +7,7 @@ using FedActors.Hospital.Admin.Officer;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
 using FedActors.Infrastructure.Commands;
+using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
@@ -138,6 +140,30 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             var population = CreateDataOfficer(parsed).RecordScope(RequireText(parsed, reason));
             terminal.WriteResult(parsed.GetValue(json), new { population.Scope },
                 $"Recorded that '{population.Scope}' is a new population.");
+        });
+        return command;
+    }
+
+    public Command CreateProfile()
+    {
+        var dataset = new Argument<string>("NAME") { Description = "The dataset's name." };
+        var renew = Switch("--renew", "Replace an earlier profile, at the same cost again.");
+        var command = new CommandWithExample("profile",
+            "At a hospital: releases a dataset's profile to all members, for a tenth of the lifetime privacy budget. "
+                + "It has a noisy patient count, missing shares and coarse histograms. Repeating the command only "
+                + "shows the profile.",
+            "fedactors datasets profile stroke --config node.conf") { dataset, _config, _officer, renew };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var profile = await CreateDataOfficer(parsed).Profiles
+                .ApproveAsync(parsed.GetValue(dataset)!, parsed.GetValue(renew), cancellationToken);
+            var summary = $"The profile of dataset {profile.Dataset} is released. It has cost {profile.Cost}, and "
+                + "all members can now read it with 'datasets show' at no further cost.";
+            var document = JsonSerializer.SerializeToNode(profile, StudyJson.Options)!.AsObject();
+            document.Remove("hospital");
+            document.Remove("signature");
+            terminal.WriteResult(
+                parsed.GetValue(json), document, string.Join('\n', StudyText.ListProfiles([profile]).Prepend(summary)));
         });
         return command;
     }

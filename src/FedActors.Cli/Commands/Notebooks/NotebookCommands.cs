@@ -184,8 +184,12 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         var command = CreateCommand("mock", "Generates a synthetic data frame from a dictionary.");
         var mockOptions = new MockOptions(command);
-        return WithHandler(command, (request, parsed, _) => Task.FromResult<object>(NotebookPatients.CreateMock(
-            request.ReadDictionary(), parsed.GetValue(mockOptions.Patients), mockOptions.NameHospitals(parsed))));
+        return WithHandler(command, (request, parsed, _) =>
+        {
+            var profiles = request.ReadProfiles();
+            return Task.FromResult<object>(NotebookPatients.CreateMock(request.ReadDictionary(),
+                mockOptions.CountPatients(parsed, profiles), mockOptions.NameHospitals(parsed, profiles), profiles));
+        });
     }
 
     private Task<NotebookResult> SimulateAsync(NotebookRequest request, CancellationToken cancellationToken) =>

@@ -52,7 +52,7 @@ internal static class ConfigCommands
             var kind = ConfigFile.Check(path);
             // A node reads neither of these two kinds.
             if (kind == "job")
-                JobFile.Open(path, []).Validate();
+                JobSource.Read(path).WithTrialEpsilon().Open().Validate();
             else if (kind == StudyFile.Key)
                 StudyFile.Read(path);
             terminal.WriteResult(parsed.GetValue(json), new { File = path, Kind = kind, Valid = true },

@@ -50,17 +50,20 @@ internal static class DictionaryCommands
         var output = Required("--out", "FILE.csv", "The file for the patients.");
         var force = Force();
         var command = new CommandWithExample(
-            "mock", "Generates synthetic patients and hospitals from a dictionary, for trying out jobs. Results on "
-                + "these data are meaningless.",
+            "mock", "Generates synthetic patients and hospitals from a dictionary, for trying out jobs. They follow "
+                + "the hospitals' profiles if 'datasets show --write' has saved any. Results on these data are "
+                + "meaningless.",
             "fedactors data mock stroke.dictionary.conf --out made-up.csv") { file, output, force };
         var size = new MockOptions(command);
         command.SetAction(parsed =>
         {
             var dictionary = DictionaryFile.Read(parsed.GetValue(file)!, DictionarySection.Read);
             var path = parsed.GetValue(output)!;
-            var count = parsed.GetValue(size.Patients);
-            var hospitals = size.NameHospitals(parsed);
-            var rows = MockPatients.GenerateRows(dictionary, count, hospitals);
+            var profiles = ProfileFile.ReadBeside(parsed.GetValue(file));
+            var count = size.CountPatients(parsed, profiles);
+            var rows = MockPatients.GenerateRows(dictionary, count, size.NameHospitals(parsed, profiles), profiles);
+            if (!profiles.IsEmpty)
+                terminal.WriteNotes([$"The patients follow {ProfileFile.Locate(parsed.GetValue(file)!)}."]);
             // A table of real patients has the same columns, so only the whole content shows whose file it is.
             OutputFile.RequireOwn(path, parsed.GetValue(force), () => File.ReadAllText(path) == CsvTables.Write(rows));
             using (var table = OutputFile.Create(path))

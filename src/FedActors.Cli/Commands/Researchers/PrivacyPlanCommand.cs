@@ -44,7 +44,15 @@ internal static class PrivacyPlanCommand
             var forecast =
                 PrivacyForecast.Compute(plan, size) with { RequiredSampleSize = sizedJob.RequiredSampleSize };
             var widths = new ExpectedWidths(sizedJob, cancellationToken);
-            terminal.WriteResult(parsed.GetValue(json), widths.AddTo(ToJson(plan, size, forecast)),
+            var document = widths.AddTo(ToJson(plan, size, forecast));
+            if (sizedJob.ProfiledPatients is { } patients)
+            {
+                document["hospitals"] ??= sizedJob.Profiles.Length;
+                document["patients"] ??= patients;
+                terminal.WriteNotes([$"The plan assumes the {Plural(patients, "patient")} in the profiles of "
+                    + $"{Plural(sizedJob.Profiles.Length, "hospital")}, before any filter."]);
+            }
+            terminal.WriteResult(parsed.GetValue(json), document,
                 () => Print(terminal.OutputText, plan, size, forecast, widths));
             return Task.FromResult((int)ExitCode.Done);
         });

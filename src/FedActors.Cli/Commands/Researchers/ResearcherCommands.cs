@@ -12,6 +12,7 @@ using FedActors.Client.Signing;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Commands;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using static FedActors.Cli.Shell.CommandOptions;
 
 namespace FedActors.Cli.Commands.Researchers;
@@ -26,10 +27,10 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
         Optional<string?>(
             "--config", "NODE.conf", "At a hospital: the node file. The command then does not contact the hub.");
 
-    public Command CreateDatasets() => new("datasets", "Shows the hospitals' datasets and dictionaries.")
+    public Command CreateDatasets() => new("datasets", "Shows the hospitals' datasets, profiles and budgets.")
     {
         OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListDatasets()), terminal, json),
-        CreateShowDataset(),
+        CreateShowDataset(), new OfficerCommands(terminal, json).CreateProfile(),
     };
 
     public Command CreateStudies()
@@ -134,7 +135,8 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
     {
         var name = new Argument<string>("NAME") { Description = "The dataset's name." };
         var write = Optional<string?>(
-            "--write", "FILE", "Writes the dictionary to this file, for jobs and 'data mock'.");
+            "--write", "FILE",
+            "Writes the dictionary to this file, for jobs and 'data mock', and any profiles beside it.");
         var hospitals = Optional<string?>(
             "--hospitals", "A,B,C", "Accepts only a dictionary that one of these hospitals has signed. Default: all.");
         var force = Force();
@@ -149,7 +151,13 @@ internal sealed class ResearcherCommands(Terminal terminal, Option<bool> json)
                     request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
             var dataset = await OperatorClient.AskAsync<DatasetDetails>(endpoint, request, cancellationToken);
             OutputFile.WriteDraft(file, parsed.GetValue(force), dataset.Dictionary);
-            terminal.WriteNotes(dataset.Differences);
+            terminal.WriteNotes(dataset.Differences.Concat(
+                dataset.Findings.Select(finding => UntrustedText.Sanitize(finding.Text))));
+            if (!dataset.Profiles.IsEmpty)
+            {
+                ProfileFile.WriteBeside(file, dataset.Profiles, parsed.GetValue(force));
+                terminal.WriteNotes([$"The hospitals' profiles are in {ProfileFile.Locate(file)}."]);
+            }
             terminal.WriteResult(parsed.GetValue(json), dataset.ToJson(),
                 $"Wrote the dictionary to {file}. To generate synthetic patients: fedactors data mock {file} --out "
                     + "made-up.csv");

@@ -132,7 +132,9 @@ internal sealed class StudyCommands(Terminal terminal, Option<bool> json)
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var endpoint = await hub.ConnectAsync(parsed, terminal, cancellationToken);
-            var request = await sign(new Researcher(endpoint, terminal.ToProgress()), parsed, cancellationToken);
+            var researcher = new Researcher(endpoint, terminal.ToProgress());
+            var request = await sign(researcher, parsed, cancellationToken);
+            await researcher.CheckBudgetsAsync(request, cancellationToken);
             return await OperatorCommands.RunAsync(
                 request, endpoint, terminal, parsed.GetValue(json), cancellationToken);
         });

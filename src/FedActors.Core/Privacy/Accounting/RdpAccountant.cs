@@ -114,6 +114,12 @@ public sealed class RdpAccountant
         return best;
     }
 
+    /// <summary>The divergence at the smallest order, rounded up.</summary>
+    internal double Divergence => Rounded(_divergence[0]);
+
+    /// <summary>Adds a known divergence to an accountant that has only one order.</summary>
+    internal RdpAccountant Add(double divergence) => new(Orders, [_divergence.Single() + divergence], _composed + 1);
+
     /// <summary>
     /// Converts a divergence at <paramref name="order"/> to epsilon, at least 0 and rounded up.
     /// </summary>

@@ -117,7 +117,7 @@ public static class LedgerCodec
         switch (@event)
         {
             case LedgerEvent.Opened e:
-                writer.Start(EventKind.Opened, e.At);
+                writer.Start(e.Rule.IsExact ? EventKind.OpenedExact : EventKind.Opened, e.At);
                 writer.Text(e.Scope);
                 writer.Int32(e.Rule.RenyiOrder ?? 0);
                 writer.Double(e.Rule.Delta);
@@ -140,6 +140,14 @@ public static class LedgerCodec
                 break;
             case LedgerEvent.Closed e:
                 writer.Start(EventKind.Closed, e.At);
+                writer.Int64(e.Grant);
+                break;
+            case LedgerEvent.Returned e:
+                writer.Start(EventKind.Returned, e.At);
+                writer.Int64(e.Grant);
+                break;
+            case LedgerEvent.Resumed e:
+                writer.Start(EventKind.Resumed, e.At);
                 writer.Int64(e.Grant);
                 break;
             case LedgerEvent.Contradicted e:
@@ -166,15 +174,15 @@ public static class LedgerCodec
         var at = reader.Time();
         LedgerEvent read = kind switch
         {
-            EventKind.Opened => new LedgerEvent.Opened(
-                at, reader.Text(),
-                new CompositionRule(reader.Int32() is var order and > 0 ? order : null, reader.Double()),
-                reader.Budget()),
+            EventKind.Opened or EventKind.OpenedExact => new LedgerEvent.Opened(
+                at, reader.Text(), ReadRule(ref reader, isExact: kind == EventKind.OpenedExact), reader.Budget()),
             EventKind.Granted => new LedgerEvent.Granted(
                 at, reader.Text(), reader.Hash(),
                 PrivacyTerms.FromLedger(ReadRelease(ref reader), reader.Int64(), reader.Budget()), reader.Budget()),
             EventKind.ChargedAll => new LedgerEvent.Charged(at, reader.Int64(), reader.Int32(), reader.Int32()),
             EventKind.Closed => new LedgerEvent.Closed(at, reader.Int64()),
+            EventKind.Returned => new LedgerEvent.Returned(at, reader.Int64()),
+            EventKind.Resumed => new LedgerEvent.Resumed(at, reader.Int64()),
             EventKind.Contradicted =>
                 new LedgerEvent.Contradicted(at, new LedgerHead(reader.Int64(), reader.Hash(), reader.Budget())),
             EventKind.Reconciled => new LedgerEvent.Reconciled(at, reader.Text(), reader.Text(), reader.Budget()),
@@ -187,6 +195,9 @@ public static class LedgerCodec
         reader.End();
         return read;
     }
+
+    private static CompositionRule ReadRule(ref Reader reader, bool isExact) =>
+        new(reader.Int32() is var order and > 0 ? order : null, reader.Double()) { IsExact = isExact };
 
     // A charge for all patients has the same encoding as in FedActors 1.0 and 2.0.
     private static byte ChooseKind(PatientSets charged) => charged switch
@@ -244,6 +255,9 @@ public static class LedgerCodec
         public const byte Reconciled = 6;
         public const byte ChargedTraining = 7;
         public const byte ChargedHeldOut = 8;
+        public const byte Returned = 9;
+        public const byte Resumed = 10;
+        public const byte OpenedExact = 11;
     }
 
     // The byte that identifies the noise mechanism of a grant. Part of the file format.

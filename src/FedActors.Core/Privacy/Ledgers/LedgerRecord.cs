@@ -32,6 +32,14 @@ public abstract record LedgerEvent(DateTimeOffset At)
     /// it counts in full. FedActors reads this record, but does not write it.</summary>
     public sealed record Closed(DateTimeOffset At, long Grant) : LedgerEvent(At);
 
+    /// <summary>A job has ended. Its grant now counts only with the releases that were charged, and allows no more.
+    /// </summary>
+    public sealed record Returned(DateTimeOffset At, long Grant) : LedgerEvent(At);
+
+    /// <summary>A returned grant counts in full again, because its job continues or some of its charges may be lost.
+    /// </summary>
+    public sealed record Resumed(DateTimeOffset At, long Grant) : LedgerEvent(At);
+
     /// <summary>
     /// A witness has a head that does not match these records. The ledger grants and charges nothing until an operator
     /// reconciles it.

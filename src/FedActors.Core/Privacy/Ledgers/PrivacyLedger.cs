@@ -3,11 +3,10 @@
 //      are only ever added. Each one contains the SHA-256 of the previous one.
 //  Rules:    - A job's whole plan is granted before its first release. It then counts with its largest possible loss.
 //            - Each round is charged before its noise is drawn, to each set of patients that it reads.
-//            - Only a grant that was never charged is given back.
+//            - When a job ends, the releases that were never charged are returned. Using them needs a new admission.
 //            - No message can raise a limit.
 //            - If a witness has a head that does not match, nothing is granted until an operator reconciles the ledger.
-//  Source:   filters: PrivacyFilter.md. Grants count in full because a job that stops early is post-processing of the
-//            whole job.
+//  Source:   filters and returns: PrivacyFilter.md.
 //  Size:     one entry for each grant. The records themselves are not kept in memory.
 
 using System.Collections.Immutable;
@@ -18,30 +17,6 @@ using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Core.Privacy.Ledgers;
-
-/// <summary>The releases that the privacy ledger has reserved for one job.</summary>
-/// <param name="Sequence">Sequence number of its <see cref="LedgerEvent.Granted"/>.</param>
-/// <param name="Spent">The releases that each set of patients has been charged so far.</param>
-/// <param name="Round">The last charged round, or 0 before the first charge.</param>
-/// <param name="Attempt">The last charged attempt, or 0 before the first charge.</param>
-public sealed record LedgerGrant(
-    long Sequence, DateTimeOffset At, string Job, Digest PlanHash, PrivacyTerms Terms, BudgetBySet Spent, int Round,
-    int Attempt, bool IsClosed)
-{
-    /// <summary>The largest number of releases charged to any set of patients.</summary>
-    public long Charged => Spent.GetMax(PatientSets.All);
-
-    /// <summary>The releases that every patient has left.</summary>
-    public long RemainingReleases => CountRemainingReleases(PatientSets.All);
-
-    /// <summary>Whether the grant counts against the limit. Only a grant that was closed before its first charge does
-    /// not.
-    /// </summary>
-    public bool CountsAgainstLimit => Charged > 0 || !IsClosed;
-
-    /// <summary>The releases that can still be charged to each of these sets.</summary>
-    public long CountRemainingReleases(PatientSets sets) => IsClosed ? 0 : Terms.Releases - Spent.GetMax(sets);
-}
 
 /// <summary>A hospital's request to charge its privacy ledger for one round.</summary>
 /// <param name="Terms">The terms of the whole job. They are the same for each round.</param>
@@ -89,6 +64,9 @@ public interface IStoredLedger : IDisposable
     /// <param name="limit">The policy's limit, never the job's.</param>
     LedgerDecision Charge(ChargeRequest request, PrivacyBudget limit, DateTimeOffset now);
 
+    /// <inheritdoc cref="PrivacyLedger.Return"/>
+    LedgerDecision Return(long grant, DateTimeOffset now);
+
     /// <summary>Compares the ledger with a head that a witness remembers. After a refusal, do not charge.</summary>
     /// <param name="localKey">The hospital's own public key.</param>
     LedgerDecision Witness(SignedLedgerHead witnessed, SigningPublicKey localKey, DateTimeOffset now);
@@ -116,10 +94,10 @@ public sealed class PrivacyLedger
         GrantsBySequence = ImmutableDictionary<long, LedgerGrant>.Empty;
         LatestGrantOfJob = ImmutableDictionary<(string, Digest), long>.Empty;
         ReconciledLosses = [];
-        Filter = PrivacyFilter.Start(opened.Rule);
+        Granted = PrivacyFilter.Start(opened.Rule);
     }
 
-    // Copies a ledger and moves its head to the next record. A record that changes the privacy loss has a new filter.
+    // Copies a ledger and moves its head to the next record. A record that grants something has a new filter.
     private PrivacyLedger(PrivacyLedger previous, LedgerRecord record, PrivacyFilter? newFilter = null)
     {
         Origin = previous.Origin;
@@ -132,7 +110,7 @@ public sealed class PrivacyLedger
         GrantsBySequence = previous.GrantsBySequence;
         LatestGrantOfJob = previous.LatestGrantOfJob;
         ReconciledLosses = previous.ReconciledLosses;
-        Filter = newFilter ?? previous.Filter;
+        Granted = newFilter ?? previous.Granted;
     }
 
     /// <summary>The name of the group of patients.</summary>
@@ -148,11 +126,11 @@ public sealed class PrivacyLedger
     /// current limit.</summary>
     public PrivacyBudget Limit { get; private init; }
 
-    /// <summary>The last record and the total spent.</summary>
+    /// <summary>The last record, and the total of all grants. A return does not lower it.</summary>
     public LedgerHead Head { get; }
 
-    /// <summary>The privacy loss of all grants and reconciliations together, for display. The limit is enforced on the
-    /// amount in <see cref="Head"/>. With a Renyi order, the two can differ.</summary>
+    /// <summary>The privacy loss of all grants and reconciliations together, for display. What remains does not follow
+    /// from it by subtraction, but from <see cref="OpenAccount"/>.</summary>
     public PrivacyBudget Spent => SpentUnder(Limit);
 
     /// <summary>As <see cref="Spent"/>, in terms that compare with this limit.</summary>
@@ -181,7 +159,14 @@ public sealed class PrivacyLedger
 
     private ImmutableList<PrivacyBudget> ReconciledLosses { get; init; }
 
-    private PrivacyFilter Filter { get; }
+    // Everything that was ever granted. Witnesses remember its total, so a reconciliation is blind to returns.
+    private PrivacyFilter Granted { get; }
+
+    // What counts against the limit. A filter cannot subtract, so the remaining losses are composed again.
+    private PrivacyFilter Counted => field ??= Compose(Grants, ReconciledLosses);
+
+    /// <summary>The budget under this limit, and what counts against it.</summary>
+    public PrivacyAccount OpenAccount(PrivacyBudget limit) => new(Counted, limit);
 
     /// <summary>Creates the first record of a new ledger.</summary>
     /// <param name="scope">The name of the group of patients, 1 to 200 characters.</param>
@@ -220,16 +205,30 @@ public sealed class PrivacyLedger
         {
             if (grant.Terms != request.Terms)
                 return new LedgerDecision.Denied(new PrivacyRefusal.PlanChanged(request.Job));
-            if (ContinuesGrant(request, grant))
-                return ChargeGrant(request, grant, now);
+            if (ContinuesGrant(request, grant.Reopen()))
+                return ChargeGrant(request, grant, limit, now);
         }
         if (request.RunsOnce && Grants.Any(earlier => earlier.Job == request.Job && earlier.CountsAgainstLimit))
             return new LedgerDecision.Denied(new PrivacyRefusal.JobRepeated(request.Job));
-        if (Filter.Admit(request.Terms, limit) is null)
-            return new LedgerDecision.Denied(
-                new PrivacyRefusal.BudgetExhausted(Scope, SpentUnder(limit), request.Terms.Cost, limit));
+        if (Counted.Admit(request.Terms, limit) is null)
+            return RefuseForBudget(request.Terms, limit);
         var granted = new LedgerEvent.Granted(now, request.Job, request.PlanHash, request.Terms, limit);
         return Accept([granted, .. ListCharges(request, Head.Sequence + 1, now)]);
+    }
+
+    /// <summary>Returns the releases that a grant's job has not used. It changes nothing unless
+    /// <see cref="CanReturn"/>.</summary>
+    /// <param name="grant">As <see cref="LedgerGrant.Sequence"/>.</param>
+    public LedgerDecision Return(long grant, DateTimeOffset now) =>
+        CanReturn(GrantsBySequence[grant]) ? Accept(new LedgerEvent.Returned(now, grant)) : Accept();
+
+    /// <summary>Whether the grant has unused releases, and these records are known to hold all of its charges. Basic
+    /// composition has no proof for a job whose cost is known only at its end.</summary>
+    public bool CanReturn(LedgerGrant grant)
+    {
+        var isComplete = Contradiction is null && grant.Sequence > ReconciledAt;
+        var isProven = Rule.RenyiOrder is not null && grant.Terms.Release is DpEvent.SampledGaussian;
+        return isComplete && isProven && grant.RemainingReleases > 0;
     }
 
     /// <summary>Whether the job's last charge was for this attempt.</summary>
@@ -249,7 +248,8 @@ public sealed class PrivacyLedger
     /// <summary>
     /// Lets an operator charge the cost of lost records. The witnessed head shows how much the lost ledger had spent.
     /// This method charges the part of that amount after the last shared record, plus <paramref name="charge"/>. Each
-    /// lost record may have charged one release. So each set of each open grant loses one release for each.
+    /// lost record may have charged one release. So each set of each open grant loses one release for each. A grant
+    /// that was returned after the last shared record counts in full again.
     /// </summary>
     /// <param name="knownHead">The newest head that the operator knows. The contradicting head counts too.</param>
     /// <param name="shared">The last head that both ledgers share, or the default if it is not known.</param>
@@ -270,7 +270,9 @@ public sealed class PrivacyLedger
         var charged = new PrivacyBudget(missing.Epsilon + charge.Epsilon, missing.Delta + charge.Delta);
         var newestSequence = heads.Max(head => (long?)head.Sequence);
         var lostRecords = CountLostRecords(newestSequence, shared);
-        var lostCharges = Grants.SelectMany(grant => ListLostCharges(grant, lostRecords, now));
+        var lostCharges = Grants.SelectMany(grant => grant.ReturnedAt > shared.Sequence
+            ? ListLostCharges(grant.Reopen(), lostRecords, now).Prepend(new LedgerEvent.Resumed(now, grant.Sequence))
+            : ListLostCharges(grant, lostRecords, now));
         // The reconciliation comes first, because it covers all heads up to its own number.
         var sequence = Math.Max(Head.Sequence, newestSequence ?? 0) + 1;
         return AcceptAt(sequence, [new LedgerEvent.Reconciled(now, @operator, reason, charged), .. lostCharges]);
@@ -294,6 +296,8 @@ public sealed class PrivacyLedger
             LedgerEvent.Granted granted => ApplyGrant(record, granted),
             LedgerEvent.Charged charged => ApplyCharge(record, charged),
             LedgerEvent.Closed closed => ApplyClose(record, closed),
+            LedgerEvent.Returned returned => ApplyReturn(record, returned),
+            LedgerEvent.Resumed resumed => ApplyResumption(record, resumed),
             LedgerEvent.Contradicted e => new PrivacyLedger(this, record) { Contradiction = e.Witnessed },
             LedgerEvent.Reconciled reconciled => ApplyReconciliation(record, reconciled),
             _ => throw RejectEvent(record),
@@ -313,11 +317,30 @@ public sealed class PrivacyLedger
         return grant.CountRemainingReleases(request.Sets) > 0 || request.Attempt > grant.Attempt;
     }
 
-    private LedgerDecision ChargeGrant(ChargeRequest request, LedgerGrant grant, DateTimeOffset now)
+    private LedgerDecision ChargeGrant(
+        ChargeRequest request, LedgerGrant grant, PrivacyBudget limit, DateTimeOffset now)
     {
-        if (grant.CountRemainingReleases(request.Sets) < request.Releases)
+        // The lost records may have resumed a grant that was returned before a reconciliation.
+        var usable = grant.Sequence > ReconciledAt ? grant.Reopen() : grant;
+        if (usable.CountRemainingReleases(request.Sets) < request.Releases)
             return new LedgerDecision.Denied(new PrivacyRefusal.GrantExhausted(request.Job, grant.Terms.Releases));
-        return Accept(ListCharges(request, grant.Sequence, now));
+        var charges = ListCharges(request, grant.Sequence, now);
+        if (grant.IsOpen)
+            return Accept(charges);
+        var remainder = grant.Terms.Take(usable.RemainingReleases);
+        if (Counted.Admit(remainder, limit) is null)
+            return RefuseForBudget(remainder, limit);
+        return Accept([new LedgerEvent.Resumed(now, grant.Sequence), .. charges]);
+    }
+
+    private LedgerDecision.Denied RefuseForBudget(PrivacyTerms requested, PrivacyBudget limit) =>
+        new(new PrivacyRefusal.BudgetExhausted(Scope, OpenAccount(limit).Describe(), requested.Cost, limit));
+
+    private PrivacyFilter Compose(IEnumerable<LedgerGrant> grants, IEnumerable<PrivacyBudget> losses)
+    {
+        var jobs = grants.Select(grant => grant.CountedTerms).OfType<PrivacyTerms>();
+        var filter = jobs.Aggregate(PrivacyFilter.Start(Rule), (soFar, job) => soFar.Add(job));
+        return losses.Aggregate(filter, (soFar, loss) => soFar.Add(loss));
     }
 
     private static LedgerEvent[] ListCharges(ChargeRequest request, long grantSequence, DateTimeOffset now)
@@ -366,8 +389,8 @@ public sealed class PrivacyLedger
     // the largest single loss. The loss of reconciled records is known only at the enforced order.
     private PrivacyBudget ComputeReportedLoss(double delta)
     {
-        var enforced = Filter.SpentAt(delta);
-        var jobs = Grants.Where(grant => grant.CountsAgainstLimit).Select(grant => grant.Terms).ToList();
+        var enforced = Counted.SpentAt(delta);
+        var jobs = Grants.Select(grant => grant.CountedTerms).OfType<PrivacyTerms>().ToList();
         if (jobs.Count == 0 || !ReconciledLosses.IsEmpty)
             return enforced;
         var firstCost = jobs[0].Cost;
@@ -383,7 +406,7 @@ public sealed class PrivacyLedger
         var grant = new LedgerGrant(
             record.Sequence, granted.At, granted.Job, granted.PlanHash, granted.Terms, Spent: default, Round: 0,
             Attempt: 0, IsClosed: false);
-        return new PrivacyLedger(this, record, Filter.Add(granted.Terms))
+        return new PrivacyLedger(this, record, Granted.Add(granted.Terms))
         {
             GrantsBySequence = GrantsBySequence.Add(record.Sequence, grant),
             LatestGrantOfJob = LatestGrantOfJob.SetItem((granted.Job, granted.PlanHash), record.Sequence),
@@ -400,22 +423,38 @@ public sealed class PrivacyLedger
         return new PrivacyLedger(this, record) { GrantsBySequence = GrantsBySequence.SetItem(charge.Grant, grant) };
     }
 
-    // Closing an unused grant refunds it. A filter cannot subtract, so the remaining losses are composed again.
+    // Closing an unused grant refunds it.
     private PrivacyLedger ApplyClose(LedgerRecord record, LedgerEvent.Closed closed)
     {
-        if (!GrantsBySequence.TryGetValue(closed.Grant, out var open) || open.IsClosed)
+        if (!GrantsBySequence.TryGetValue(closed.Grant, out var open) || !open.IsOpen)
             throw RejectEvent(record);
         var grants = GrantsBySequence.SetItem(closed.Grant, open with { IsClosed = true });
-        var filter = PrivacyFilter.Start(Rule);
-        foreach (var grant in grants.Values.OrderBy(grant => grant.Sequence).Where(grant => grant.CountsAgainstLimit))
-            filter = filter.Add(grant.Terms);
-        foreach (var loss in ReconciledLosses)
-            filter = filter.Add(loss);
+        var filter = Compose(grants.Values.OrderBy(grant => grant.Sequence), ReconciledLosses);
         return new PrivacyLedger(this, record, filter) { GrantsBySequence = grants };
     }
 
+    private PrivacyLedger ApplyReturn(LedgerRecord record, LedgerEvent.Returned returned)
+    {
+        if (!GrantsBySequence.TryGetValue(returned.Grant, out var grant) || !CanReturn(grant))
+            throw RejectEvent(record);
+        var grants = GrantsBySequence.SetItem(returned.Grant, grant.Return(record.Sequence));
+        return new PrivacyLedger(this, record) { GrantsBySequence = grants };
+    }
+
+    // The head counts the remainder a second time. If this record is lost, a reconciliation then charges it.
+    private PrivacyLedger ApplyResumption(LedgerRecord record, LedgerEvent.Resumed resumed)
+    {
+        if (GrantsBySequence.GetValueOrDefault(resumed.Grant) is not { ReturnedAt: not null } returned)
+            throw RejectEvent(record);
+        var grant = returned.Reopen();
+        return new PrivacyLedger(this, record, Granted.Add(grant.Terms.Take(grant.RemainingReleases)))
+        {
+            GrantsBySequence = GrantsBySequence.SetItem(resumed.Grant, grant),
+        };
+    }
+
     private PrivacyLedger ApplyReconciliation(LedgerRecord record, LedgerEvent.Reconciled reconciled) =>
-        new(this, record, Filter.Add(reconciled.Charge))
+        new(this, record, Granted.Add(reconciled.Charge))
         {
             ReconciledLosses = ReconciledLosses.Add(reconciled.Charge),
             ReconciledAt = record.Sequence,

@@ -1,6 +1,7 @@
 using FedActors.Core.Faults;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.SecureSum;
+using FedActors.Protocol.Studies;
 
 namespace FedActors.Core.Privacy.Ledgers;
 
@@ -19,10 +20,10 @@ public abstract record PrivacyRefusal(FaultNumber Number, string What, string Fi
 
     /// <summary>With this job, the patients would lose more privacy than the policy's lifetime limit allows.</summary>
     public sealed record BudgetExhausted(
-        string Scope, PrivacyBudget Spent, PrivacyBudget Requested, PrivacyBudget Limit) : PrivacyRefusal(
+        string Scope, BudgetLeft Left, PrivacyBudget Requested, PrivacyBudget Limit) : PrivacyRefusal(
             PrivacyFaults.BudgetExhausted,
-            $"The patients in '{Scope}' do not have enough privacy budget for this job. Spent: {Spent}. "
-                + $"Requested: {Requested}. Limit: {Limit}.",
+            $"The patients in '{Scope}' do not have enough privacy budget for this job, which needs {Requested}. "
+                + $"Their budget of {Limit} is {Left}.",
             "Submit a job with a smaller epsilon. Only the hospital's data officer can raise the limit, "
                 + "in the policy file.");
 

@@ -42,6 +42,9 @@ public sealed record PrivacyTerms
         return new PrivacyTerms(release, releases, new PrivacyBudget(epsilon, delta));
     }
 
+    /// <summary>The terms for fewer of the same releases, at least 1.</summary>
+    public PrivacyTerms Take(long releases) => releases == Releases ? this : Of(Release, releases, Cost.Delta);
+
     /// <summary>Restores the terms from a ledger.</summary>
     internal static PrivacyTerms FromLedger(DpEvent release, long releases, PrivacyBudget cost) =>
         new(release, releases, cost);
