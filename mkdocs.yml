@@ -24,6 +24,7 @@ nav:
       - start/cluster.md
   - Research:
       - research/data.md
+      - research/profiles.md
       - research/statistics.md
       - research/private-statistics.md
       - research/private-survival.md

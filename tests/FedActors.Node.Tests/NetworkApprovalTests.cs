@@ -19,6 +19,7 @@ namespace FedActors.Node.Tests;
 public sealed class NetworkApprovalTests : IDisposable
 {
     private const string Private = "privacy { mode = patient-distributed, epsilon = 1 }";
+    private const string Environment = "environments.default.python = python3";
     private const string Dictionary = "dictionary { scan { type = file, label = X-ray }, y.type = boolean }";
 
     private static readonly StudyPlan Plan = PaperStudy.Plan("ward", MadeUpStudy.NameHospitals(3));
@@ -110,6 +111,44 @@ public sealed class NetworkApprovalTests : IDisposable
             Is.EqualTo(warns && exploring == 0));
     }
 
+    [TestCase(false, Environment)]
+    [TestCase(null, "")]
+    public void The_page_omits_unseen_networks_if_the_study_excludes_them_or_the_node_has_no_environment(
+        bool? networks, string node)
+    {
+        var plan = Plan with { UnplannedJobs = 1, Explore = new(["validate"], 1), Networks = networks };
+
+        Assert.That($"{FindRisks(CreatePage(node, plan))}", Does.Not.Contain("network").IgnoreCase);
+    }
+
+    [Test]
+    public void A_study_that_excludes_networks_refuses_one_and_needs_a_decision_to_allow_them()
+    {
+        var excluding = Plan with { Networks = false };
+
+        var fault = Assert.Throws<FaultException>(
+            () => StudyFile.Check(excluding with { Jobs = [Compile(Private)] }, AnalysisCatalog.BuiltIn))!.Faults[0];
+
+        Assert.That(fault.Number, Is.EqualTo(JobFaults.JobBeyondStudy));
+        Assert.That(StudyVersions.IsNarrower(excluding, Plan) && !StudyVersions.IsNarrower(Plan, excluding));
+    }
+
+    [Test]
+    public void An_unplanned_network_needs_a_decision_if_the_approval_left_out_its_risk([Values] bool wasLeftOut)
+    {
+        var study = new SignedStudy(default, Plan with { UnplannedJobs = 1 }, Plan.People[0], default);
+        var job = PaperStudy.Wrap(Compile(Private), study, study.Author);
+        var approval = new StudyEvent.StudyApproved(default, Plan.Name, "Dr. Ode", Snapshot: default, Patients: 9);
+        var log = StudyLog.Empty.Apply(new StudyEvent.StudyReceived(default, study, Plan.Hospitals[0]))
+            .Apply(approval with { ExcludesNetworks = wasLeftOut })
+            .Apply(new StudyEvent.JobReceived(default, job.Terms.FullName, job));
+
+        var status = new JobApprovalStatus(
+            new(AnalysisCatalog.BuiltIn.Create), log.FindStudy(Plan.Name)!, log.FindJob(job.Hash)!, roster: null);
+
+        Assert.That(status.ExplainRequiredDecision() is not null, Is.EqualTo(wasLeftOut));
+    }
+
     [Test]
     public void The_page_warns_of_timing_once_the_officer_has_approved_a_network_by_name()
     {
@@ -167,9 +206,12 @@ public sealed class NetworkApprovalTests : IDisposable
     private static string? FindNetworkRisk(ApprovalPage page) =>
         FindRisks(page).Facts.Where(fact => fact.Name == "NETWORK").Select(fact => fact.Text).SingleOrDefault();
 
-    private ApprovalPage CreatePage(StudyPlan plan, params StudyEvent[] laterEvents)
+    private ApprovalPage CreatePage(StudyPlan plan, params StudyEvent[] laterEvents) =>
+        CreatePage(Environment, plan, laterEvents);
+
+    private ApprovalPage CreatePage(string nodeKeys, StudyPlan plan, params StudyEvent[] laterEvents)
     {
-        var node = WriteNode("");
+        var node = WriteNode(nodeKeys);
         var study = new SignedStudy(default, plan, "rita", new(new byte[Signature.Size]));
         var log = new StudyLogFile(node.Data);
         log.Write(_ => new StudyEvent.StudyReceived(default, study, plan.Hospitals[0]));

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Akka.Actor;
 using FedActors.Analyses;
+using FedActors.Client.Connection;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
 using FedActors.Core.Steps;
@@ -9,7 +10,10 @@ using FedActors.Datasets;
 using FedActors.Hospital.Admin.Officer;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
+using FedActors.Hospital.Releases;
 using FedActors.Hub.Scheduling;
+using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Node.Hosting;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
@@ -34,22 +38,49 @@ public sealed class PrivateNodesTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _federation.DisposeAsync();
 
     [Test]
-    public async Task Nodes_train_under_shared_noise_and_charge_their_ledgers_on_the_disk()
+    public async Task Each_ledger_keeps_the_cost_of_what_has_left_its_hospital_and_no_more()
     {
-        var hub = await StartHub(
-            "training.algorithm = dp-auto\nprivacy { mode = patient-distributed, epsilon = 2, delta = 1e-6 }");
-        foreach (var hospital in SmallFederation.Hospitals)
-            await StartHospital(hospital, "modes = [patient-distributed]");
-
-        var ended = await EndOf(hub);
-
-        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        const string Shared = "training.algorithm = dp-auto\nprivacy { epsilon = 2, delta = 1e-6 }";
+        var hub = await StartHub(Shared);
         foreach (var hospital in SmallFederation.Hospitals)
         {
-            var ledger = _federation.LedgerOf(hospital);
-            var grant = ledger.Grants.Single();
-            Assert.That(grant.Charged, Is.InRange(3, grant.Terms.Releases - 1), "each sum is charged, but no reserve");
-            Assert.That(ledger.Spent.Epsilon, Is.InRange(1.9, 2));
+            _federation.WritePolicy(hospital, "modes = [patient-distributed]", hasLedger: false);
+            var policy = PolicyFile.Read(_federation.Office.PathOf(hospital, "policy.conf"));
+            PrivacyLedgerFile.CreateWithKey(_federation.LedgerFile(hospital), policy, DateTimeOffset.UnixEpoch);
+            await _federation.StartHospital(hospital, SmallFederation.PrivacySection);
+        }
+        var ended = await EndOf(hub);
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        _federation.WriteJob("others", $"where = \"hospital != 'paris'\"\n{Shared}");
+        await _federation.SubmitAsync("others");
+        ended = await EndOf(hub);
+        Assert.That(ended.Stage, Is.EqualTo(JobStage.Done), ended.Reason);
+        var officer = new DataOfficer(
+            HospitalNode.Read(_federation.Office.PathOf("madrid", "node.conf")), "Dr. Ode", TimeProvider.System);
+        var profile = await officer.Profiles.ApproveAsync("ward", renews: false, default);
+        await officer.Profiles.ApproveAsync("ward", renews: false, default);
+
+        using var endpoint = await HubEndpoint.ConnectAsync(_federation.Office.Researcher, OpenStudy.Silent, default);
+        var shown = await OperatorClient.AskAsync<DatasetDetails>(
+            endpoint, new OperatorRequest.ShowDataset("ward"), default);
+
+        Assert.That(SmallFederation.Hospitals.Select(one => _federation.LedgerOf(one).Grants.Count()),
+            Is.EqualTo([2, 3, 1]));
+        Assert.That(shown.Profiles.Single().Patients, Is.EqualTo(profile.Patients));
+        Assert.That(profile.Patients, Is.EqualTo(8).Within(3 * profile.PatientsMargin));
+        Assert.That(shown.Budgets.Select(budget => budget.Totals.MuSquared),
+            Is.EqualTo(SmallFederation.Hospitals.Select(AddReleases)).Within(1e-4).Percent);
+
+        // The sum of 1 / z^2 over the disclosure log, for the patients of each job who have been read most.
+        double AddReleases(string hospital)
+        {
+            var entries = new List<ReleaseEntry>();
+            new ReleaseFile(_federation.Office.PathOf(hospital, "state"), TimeProvider.System)
+                .Verify(line => entries.Add(line.Entry));
+            var jobs = entries.Where(entry => entry.Mechanism is not null)
+                .GroupBy(entry => entry.Job, entry => entry.Mechanism!);
+            return jobs.Sum(job => ((string[])["training", "held-out"]).Max(other => job
+                .Where(sum => sum.Patients != other).Sum(sum => sum.Sums / (sum.Multiplier * sum.Multiplier))));
         }
     }
 

@@ -2,7 +2,8 @@
 functions <- list(
   fa_amend = c("plan", "reason"), fa_approvals = "study", fa_coxph = c("formula", "study"), fa_datasets = character(),
   fa_dictionary = "dataset", fa_dossier = c("plan", "file"), fa_glm = c("formula", "family", "study"),
-  fa_mock = c("dictionary", "patients", "hospitals"), fa_propose = c("plan", "identity", "out"), fa_report = "study",
+  fa_mock = c("dictionary", "patients", "hospitals", "profile"), fa_profile = "dataset",
+  fa_propose = c("plan", "identity", "out"), fa_report = "study",
   fa_run = c("job", "study"), fa_simulation = c("data", "hospital", "patient", "dictionary", "variables", "out",
                                                 "one_row_per_patient"),
   fa_study = c("name", "identity"), fa_survfit = c("formula", "study", "times"), fa_table_one = c("inputs", "study"),

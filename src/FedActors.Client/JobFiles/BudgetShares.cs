@@ -18,6 +18,9 @@ internal sealed class BudgetShares(StudyPlan study, IReadOnlyList<JobSource> job
 {
     public const string WeightKey = "privacy.weight", EpsilonKey = "privacy.epsilon";
 
+    /// <summary>The key of the privacy section through which an override gives a weighted job its epsilon.</summary>
+    public const string ShareKey = "epsilon-of-weight";
+
     /// <summary>The part of the remaining budget that is divided.</summary>
     public double Scale { get; init; } = 1;
 
@@ -26,7 +29,7 @@ internal sealed class BudgetShares(StudyPlan study, IReadOnlyList<JobSource> job
     /// <summary>The job with its epsilon, if it has a weight.</summary>
     /// <exception cref="FaultException">FA-6008: the job cannot get one.</exception>
     public JobSource Apply(JobSource job) =>
-        FindEpsilon(job) is { } epsilon ? job.Set(EpsilonKey, NumberText.Of(epsilon)) : job;
+        FindEpsilon(job) is { } epsilon ? job.Set($"privacy.{ShareKey}", NumberText.Of(epsilon)) : job;
 
     /// <summary>The epsilon of a job with a weight; null for any other job.</summary>
     /// <inheritdoc cref="Apply" path="/exception"/>

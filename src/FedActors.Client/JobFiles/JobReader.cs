@@ -183,8 +183,7 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
     private PrivacyPlan CompletePrivacy(
         PrivacyPlan privacy, HoconReader section, ParticipationRules participation)
     {
-        if (privacy.Weight is not null)
-            privacy = privacy with { Epsilon = ResolveWeight(privacy, section), Weight = null };
+        privacy = ReplaceWeight(privacy, section);
         if (privacy.Epsilon is not null && !IsGiven("privacy.mode"))
             privacy = privacy with { Mode = PrivacyMode.PatientDistributed };
         if (privacy.IsDistributed && !IsGiven("privacy.minimum-survivors"))
@@ -199,17 +198,32 @@ internal sealed class JobReader(JobText text, AnalysisCatalog catalog, List<Faul
         return mode == PrivacyMode.Off ? new PrivacyPlan(PrivacyMode.Off) { DerivesClip = true } : privacy;
     }
 
-    // The plan has fixed the job's share. While the job is being planned, an override gives it.
-    private double? ResolveWeight(PrivacyPlan privacy, HoconReader section)
+    private PrivacyPlan ReplaceWeight(PrivacyPlan privacy, HoconReader section)
     {
-        if (text.IsOverridden(BudgetShares.EpsilonKey) || section.IsFaulty("weight"))
+        double? share = null;
+        if (text.IsOverridden($"privacy.{BudgetShares.ShareKey}"))
+            share = section.Number(BudgetShares.ShareKey, 0, double.MaxValue);
+        if (privacy.Weight is null || (privacy.Mode == PrivacyMode.Off && IsGiven("privacy.mode")))
+            return privacy;
+        return privacy with { Epsilon = ResolveWeight(privacy, section, share), Weight = null };
+    }
+
+    // While the job is being planned, an override gives its share. Afterwards, the plan has it.
+    private double? ResolveWeight(PrivacyPlan privacy, HoconReader section, double? share)
+    {
+        if (section.IsFaulty("weight"))
             return privacy.Epsilon;
         if (privacy.Epsilon is not null)
         {
-            section.Report(InputFaults.NotAllowedTogether, "Both epsilon and weight are set.", "weight",
-                "Set only one of them, because the weight determines epsilon.");
+            if (text.IsOverridden(BudgetShares.EpsilonKey) && !text.IsOverridden(BudgetShares.WeightKey))
+                ReplacedKeys.Add(BudgetShares.WeightKey);
+            else
+                section.Report(InputFaults.NotAllowedTogether, "Both epsilon and weight are set.", "weight",
+                    "Set only one of them, because the weight determines epsilon.");
             return privacy.Epsilon;
         }
+        if (share is not null)
+            return share;
         var planned = study?.Jobs.FirstOrDefault(job => job.Terms.Name == text.Peek("name"));
         if (planned is not null && JobContext.Read(planned).Privacy.Epsilon is { } epsilon)
             return epsilon;

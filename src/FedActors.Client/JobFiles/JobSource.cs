@@ -40,7 +40,7 @@ public sealed record JobSource(string Text, string Path)
 
     /// <summary>The job with epsilon 1 in place of a weight, so that it can be checked without its study.</summary>
     public JobSource WithTrialEpsilon() =>
-        Has(BudgetShares.WeightKey) && !Has(BudgetShares.EpsilonKey) ? Set(BudgetShares.EpsilonKey, "1") : this;
+        Has(BudgetShares.WeightKey) ? Set($"privacy.{BudgetShares.ShareKey}", "1") : this;
 
     /// <summary>Whether the job has this key below <c>job</c>.</summary>
     public bool Has(string key) => Parse().Given.HasPath($"job.{key}");

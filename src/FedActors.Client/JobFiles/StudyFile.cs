@@ -42,7 +42,7 @@ public static class StudyFile
         var shares = new BudgetShares(ReadWithoutJobs(study), planned, begun: []);
         if (namesake is null || shares.FindEpsilon(namesake) is not { } epsilon)
             return [];
-        return [new($"job.{BudgetShares.EpsilonKey}", NumberText.Of(epsilon))];
+        return [new($"job.privacy.{BudgetShares.ShareKey}", NumberText.Of(epsilon))];
     }
 
     /// <param name="begun">As <see cref="PlanCompiler.Begun"/>.</param>

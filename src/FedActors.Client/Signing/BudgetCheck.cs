@@ -86,7 +86,7 @@ internal sealed class BudgetCheck(
         need = need with { GivenPatients = patients.Sum() };
         var all = Invariant($"about {need.GivenPatients:#,0} patients");
         if (need.Widening is { } factor)
-            return $" With {all}, expect intervals {NumberText.Of(factor, 2)} times as wide as without noise.";
+            return Invariant($" With {all}, the expected width of its intervals is {factor:0.00} times the exact one.");
         return Invariant($" It needs {need.Patients:#,0} patients {need.Purpose}, and the hospitals have {all}.");
     }
 

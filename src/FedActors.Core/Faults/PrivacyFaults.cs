@@ -46,8 +46,8 @@ public static class PrivacyFaults
     /// try the job alone, add <c>--study STUDY.conf</c> or <c>--set job.privacy.epsilon=1</c>.</remedy>
     public static readonly FaultNumber WeightWithoutBudget = new(6008, ExitCode.BadInput);
 
-    /// <summary>The hospital's node did not release the dataset's profile. Either it has not answered in time, or it
-    /// stopped after it had charged the ledger and before it had stored the profile.</summary>
+    /// <summary>The hospital's node did not release the dataset's profile. It has not answered in time, has met an
+    /// unexpected error, or stopped after it had charged the ledger and before it had stored the profile.</summary>
     /// <remedy>Check that the node is running, and repeat <c>fedactors datasets profile</c>. If
     /// <c>fedactors privacy status</c> already lists the profile, a repeat is charged again.</remedy>
     public static readonly FaultNumber ProfileNotReleased = new(6018, ExitCode.NotReady);

@@ -7,7 +7,7 @@ namespace FedActors.Core.Profiles;
 /// <summary>The bins of a profile. They follow from the public dictionary alone, so hospitals share them.</summary>
 public static class HistogramBins
 {
-    private const int MaxEqualBins = 12;
+    private const int MaxEqualBins = 16;
     private const int MaxValues = 50;
 
     // 1, 2 and 5 times each power of ten from 0.000001 to 1,000,000,000.
@@ -20,7 +20,7 @@ public static class HistogramBins
 
     /// <summary>The column's histogram, without counts. A file, or a category with many values, has a single bin.
     /// </summary>
-    public static ColumnHistogram Choose(DeclaredColumn column)
+    public static ProfileHistogram Choose(DeclaredColumn column)
     {
         var edges = column.Type == ColumnType.Number ? ChooseEdges(column) : [];
         ImmutableArray<string> bins = column switch
@@ -30,7 +30,7 @@ public static class HistogramBins
             _ when edges.IsEmpty => ["(any value)"],
             _ => NameRanges(edges),
         };
-        return new ColumnHistogram(column.Name, bins, edges, Counts: [], Missing: 0);
+        return new ProfileHistogram(column.Name, bins, edges, Counts: [], Missing: 0);
     }
 
     private static ImmutableArray<double> ChooseEdges(DeclaredColumn column)

@@ -31,7 +31,7 @@ public sealed class ProfileComparison
         _tests = tests;
     }
 
-    private ColumnHistogram Column => _table.Column;
+    private ProfileHistogram Column => _table.Column;
 
     /// <summary>At most one finding for each column of each hospital.</summary>
     public static IEnumerable<ProfileFinding> Compare(IReadOnlyList<DatasetProfile> profiles)

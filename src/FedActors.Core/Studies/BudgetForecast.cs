@@ -16,8 +16,12 @@ public sealed record BudgetForecast(BudgetLeft Left, StudyJob? Refused)
         {
             if (account.Admit(job.Terms) is null)
                 return new BudgetForecast(account.Describe(), job);
-            account = account.Add(account.ReturnsRemainders ? job.Terms.Take(job.Run.Budget!.Parts) : job.Terms);
+            account = Spend(account, job);
         }
         return new BudgetForecast(account.Describe(), Refused: null);
     }
+
+    /// <summary>The account after a job has ended without a failed attempt.</summary>
+    public static PrivacyAccount Spend(PrivacyAccount account, StudyJob job) =>
+        account.Add(account.ReturnsRemainders ? job.Terms.Take(job.Run.Budget!.Parts) : job.Terms);
 }

@@ -7,7 +7,7 @@ namespace FedActors.Datasets.Drafting;
 
 /// <summary>Draws synthetic values from a column's histogram over all hospitals.</summary>
 /// <param name="weights">One for each bin, and then one for the missing values.</param>
-internal sealed class ProfiledColumn(DeclaredColumn column, ColumnHistogram histogram, double[] weights)
+internal sealed class ProfiledColumn(DeclaredColumn column, ProfileHistogram histogram, double[] weights)
 {
     /// <summary>Null if the profiles show nothing about this column but noise.</summary>
     public static ProfiledColumn? Pool(DeclaredColumn column, IReadOnlyList<DatasetProfile> profiles)

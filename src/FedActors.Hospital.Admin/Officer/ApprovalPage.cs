@@ -126,7 +126,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         var forecast = review.Forecast(account);
         if (review.Verdict == Protocol.Studies.Verdict.Ended || forecast.Refused is not null)
             yield break;
-        var others = studyLeft!.LargestJob.Epsilon > 0 ? " Unplanned jobs can also spend the rest of the study's." : "";
+        var others = studyLeft!.UsedShare < 0.99 ? " Further jobs can spend the rest of the study's budget." : "";
         yield return new("Left afterwards", $"After the planned jobs, your budget will be {forecast.Left}.{others}");
     }
 

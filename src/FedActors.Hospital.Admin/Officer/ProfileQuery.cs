@@ -14,7 +14,7 @@ namespace FedActors.Hospital.Admin.Officer;
 /// </summary>
 internal sealed class ProfileQuery : IPatientVectors
 {
-    private readonly ImmutableArray<ColumnHistogram> _histograms;
+    private readonly ImmutableArray<ProfileHistogram> _histograms;
     private readonly ImmutableArray<Column?> _columns;
     private readonly ILookup<int, int> _rowsOfPatient;
 
@@ -54,7 +54,7 @@ internal sealed class ProfileQuery : IPatientVectors
     public DatasetProfile Read(DatasetProfile empty, double[] noisySum, double deviation)
     {
         var counts = Array.ConvertAll(noisySum, sum => (long)Math.Round(sum * Norm));
-        var columns = new List<ColumnHistogram>();
+        var columns = new List<ProfileHistogram>();
         var offset = 1;
         foreach (var histogram in _histograms)
         {
@@ -76,7 +76,7 @@ internal sealed class ProfileQuery : IPatientVectors
         };
     }
 
-    private static int FindBin(ColumnHistogram histogram, Column? column, int row)
+    private static int FindBin(ProfileHistogram histogram, Column? column, int row)
     {
         if (column is null || column.IsMissing(row))
             return histogram.Bins.Length;

@@ -29,8 +29,8 @@ public sealed class ProfileRelease(DataOfficer officer)
     /// <summary>Stands in a stored profile for the hospital's name, which the node adds when it signs.</summary>
     private const string ThisHospital = "here";
 
-    // No count of a profile can exceed this.
-    private const int MaxPatients = 1 << 21;
+    // The range of the cap on a count. A higher cap needs more noise, because of rounding errors.
+    private const int MinCap = 1 << 18, MaxCap = 1 << 21;
 
     private const int MaxPolls = 12_000;
 
@@ -81,6 +81,12 @@ public sealed class ProfileRelease(DataOfficer officer)
         {
             outcome = outcome with { Failure = e.Faults[0] };
         }
+        // Otherwise the approval would stay in the study log, and stop the node at each start.
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            var fault = RefuseUnreleased($"The profile has failed: {UnexpectedError.Locate(e)}.", dataset).Faults[0];
+            outcome = outcome with { Failure = fault };
+        }
         officer.AppendEvent(_ => outcome);
     }
 
@@ -102,11 +108,14 @@ public sealed class ProfileRelease(DataOfficer officer)
         var policy = ReadPolicy();
         RequireCurrent(ledger);
         var query = ReadPatients(approval.Dataset);
+        var cap = (int)Math.Clamp(2 * policy.NominalPatients, MinCap, MaxCap);
+        if (query.Patients > cap && policy.Understates(query.Patients) is { } tooMany)
+            throw new FaultException(tooMany);
         var record = new ReleaseFile(officer.Node.Data, officer.Clock);
         record.RequireWritable();
         var (multiplier, delta) = ledger.Ledger.OpenAccount(policy.Lifetime).PlanShare(Share);
         var privacy = new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: multiplier, Delta: delta, Spare: 0);
-        var noise = new StepNoise(new NoiseBudget(privacy), query.Length, MaxPatients);
+        var noise = new StepNoise(new NoiseBudget(privacy), query.Length, cap);
         var sum = new NoisySum(noise, hospitals: 1, SecureRandomSource.Instance);
         var deviation = Math.ScaleB(sum.Grid.ShareSigma, -sum.Grid.Bits);
 

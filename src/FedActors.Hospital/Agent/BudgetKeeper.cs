@@ -41,6 +41,16 @@ internal sealed class BudgetKeeper(HospitalSite site, Action<Effect.Log> log)
         }
     }
 
+    /// <summary>Null if the hospital has no ledger, or returns nothing.</summary>
+    /// <inheritdoc cref="ReturnRemainders" path="/param"/>
+    public BudgetQueue? OpenQueue(StudyLog studyLog, ImmutableArray<Digest> unfinished)
+    {
+        if (Privacy is not { Ledger.Ledger: { Rule.RenyiOrder: not null } ledger, AllowsRepeats: false } privacy)
+            return null;
+        var jobs = unfinished.Select(request => studyLog.FindJob(request)?.Name).OfType<string>();
+        return new BudgetQueue(ledger, privacy.Policy.Lifetime, jobs.ToHashSet());
+    }
+
     /// <summary>The lifetime budget, without a signature; null if the hospital has no ledger.</summary>
     public BudgetStatement? Describe()
     {

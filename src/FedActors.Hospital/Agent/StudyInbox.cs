@@ -66,6 +66,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         _budget.ReturnRemainders(studyLog, requests);
         var authorizer = new JobAuthorizer(_studies.Reader, studyLog, facts);
         var projectedLog = studyLog;
+        var queue = _budget.OpenQueue(studyLog, requests);
         foreach (var request in requests.Distinct())
         {
             var answer = authorizer.Evaluate(request);
@@ -79,6 +80,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                         "The rest of the study's budget or allowance is reserved for an earlier job.",
                         JobFaults.ApprovalPending);
             }
+            answer = WithBudgetWait(answer, studyLog, queue);
             if (studyLog.FindStudy(request) is { } study && study.Newest.Hash == request && studyLog.Damage is null)
                 answer = WithApprovalObstacle(answer, study) with
                 {
@@ -96,6 +98,18 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private Answered? Sign(Answered? answered) => answered is null
         ? null
         : answered with { Answers = [.. answered.Answers.Select(answer => answer.SignedBy(site.Security.Key))] };
+
+    private RequestVerdict WithBudgetWait(RequestVerdict answer, StudyLog studyLog, BudgetQueue? queue)
+    {
+        if (queue is null || answer.Verdict != Verdict.Approved || studyLog.FindJob(answer.Request) is not { } entry)
+            return answer;
+        var job = studyLog.GetStudy(entry).Read(entry, _studies.Reader);
+        if (!job.Charges($"{site.Hospital}") || !queue.Add(job) || entry.Begun is not null)
+            return answer;
+        return new RequestVerdict(answer.Request, Verdict.Pending,
+            "The job waits until earlier jobs have ended and returned their unused privacy budget.",
+            JobFaults.ApprovalPending);
+    }
 
     // The researchers should not wait for an officer who cannot approve.
     private RequestVerdict WithApprovalObstacle(RequestVerdict answer, StudyEntry study)

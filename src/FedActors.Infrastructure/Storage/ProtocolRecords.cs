@@ -84,7 +84,7 @@ public static class ProtocolRecords
         Part<DatasetProfile>(
             "Hospital", "Dataset", "Taken", "Cost", "Patients", "PatientsMargin", "CountMargin", "Columns",
             "Signature"),
-        Part<ColumnHistogram>("Name", "Bins", "Edges", "Counts", "Missing"),
+        Part<ProfileHistogram>("Name", "Bins", "Edges", "Counts", "Missing"),
         Part<BudgetStatement>(
             "Hospital", "Left", "Lifetime", "PerJob", "NominalPatients", "Totals", "Study", "Signature"),
         Part<BudgetLeft>("UsedShare", "LargestJob", "JobsOfEpsilonOne"),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Keys;
@@ -16,15 +17,16 @@ namespace FedActors.Protocol.Studies;
 /// <param name="CountMargin">The 95% margin of error of each count in <paramref name="Columns"/>.</param>
 public sealed record DatasetProfile(
     string Hospital, string Dataset, DateOnly Taken, PrivacyBudget Cost, long Patients, double PatientsMargin,
-    double CountMargin, ImmutableArray<ColumnHistogram> Columns)
+    double CountMargin, ImmutableArray<ProfileHistogram> Columns)
 {
     /// <summary>A 95% margin of error, in standard deviations.</summary>
     public const double DeviationsPerMargin = 1.96;
 
     /// <summary>Default until the hospital has signed.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Signature Signature { get; init; }
 
-    public ColumnHistogram? Find(string column) => Columns.FirstOrDefault(histogram => histogram.Name == column);
+    public ProfileHistogram? Find(string column) => Columns.FirstOrDefault(histogram => histogram.Name == column);
 
     /// <summary>A count as a share of the patients, from 0 to 1.</summary>
     public double ToShare(double count) => Math.Clamp(count / Math.Max(1, Patients), 0, 1);
@@ -61,14 +63,14 @@ public sealed record DatasetProfile(
 /// <param name="Edges">For a number: where each bin but the first begins. Otherwise empty.</param>
 /// <param name="Counts">The patients in each bin.</param>
 /// <param name="Missing">The patients without a value.</param>
-public sealed record ColumnHistogram(
+public sealed record ProfileHistogram(
     string Name, ImmutableArray<string> Bins, ImmutableArray<double> Edges, ImmutableArray<long> Counts, long Missing)
 {
     /// <summary>The label of the row for <see cref="Missing"/>.</summary>
     public const string MissingLabel = "(missing)";
 
     /// <summary>Whether the counts of both histograms can be compared.</summary>
-    public bool HasSameBins(ColumnHistogram other) =>
+    public bool HasSameBins(ProfileHistogram other) =>
         Name == other.Name && Bins.SequenceEqual(other.Bins) && Edges.SequenceEqual(other.Edges);
 
     internal bool IsWellFormed() => !Bins.IsEmpty && Counts.Length == Bins.Length && Edges.All(double.IsFinite)

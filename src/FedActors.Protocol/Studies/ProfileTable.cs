@@ -4,7 +4,7 @@ namespace FedActors.Protocol.Studies;
 
 /// <summary>One column of a dataset's profiles, with the hospitals side by side.</summary>
 /// <param name="Profiles">Those that have the column with the same bins.</param>
-public sealed record ProfileTable(ColumnHistogram Column, ImmutableArray<DatasetProfile> Profiles)
+public sealed record ProfileTable(ProfileHistogram Column, ImmutableArray<DatasetProfile> Profiles)
 {
     /// <summary>A table for each column. A column whose bins differ between hospitals has several.</summary>
     public static List<ProfileTable> List(IReadOnlyList<DatasetProfile> profiles)
@@ -33,13 +33,13 @@ public sealed record ProfileTable(ColumnHistogram Column, ImmutableArray<Dataset
         return
         [
             .. bins.Select(bin => CreateRow(Column.Bins[bin], histogram => histogram.Counts[bin])),
-            CreateRow(ColumnHistogram.MissingLabel, histogram => histogram.Missing),
+            CreateRow(ProfileHistogram.MissingLabel, histogram => histogram.Missing),
         ];
     }
 
     private bool ExceedsNoise(int bin) =>
         Profiles.Any(profile => profile.Find(Column.Name)!.Counts[bin] > 1.5 * profile.CountMargin);
 
-    private string[] CreateRow(string label, Func<ColumnHistogram, long> count) =>
+    private string[] CreateRow(string label, Func<ProfileHistogram, long> count) =>
         [label, .. Profiles.Select(profile => profile.FormatShare(count(profile.Find(Column.Name)!)))];
 }

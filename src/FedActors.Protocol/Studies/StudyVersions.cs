@@ -50,15 +50,17 @@ public static class StudyVersions
         var hasNoNewData = plan.Dataset == before.Dataset && plan.Columns.All(before.Covers)
             && (!plan.ListsHospital() || before.ListsHospital())
             && IsSubset(plan.Variables, before.Variables) && IsSubset(plan.Populations, before.Populations);
-        var hasNoNewJobs = IsSubset(plan.Jobs.Select(job => job.Hash), before.Jobs.Select(job => job.Hash))
-            && IsSubset(plan.Explore.Analyses, before.Explore.Analyses) && plan.Explore.Jobs <= before.Explore.Jobs
-            && plan.UnplannedJobs <= before.UnplannedJobs && (!plan.AllowsNetworks() || before.AllowsNetworks());
         var hasNoMoreBudget = plan.Budget is not { } budget
             || budget.Epsilon <= before.Budget?.Epsilon && budget.Delta <= before.Budget?.Delta;
         var hasSameSums = plan.Hospitals.SequenceEqual(before.Hospitals) && plan.MinimumCount == before.MinimumCount;
-        return hasSameWords && hasSameSums && hasNoNewData && hasNoNewJobs && hasNoMoreBudget
+        return hasSameWords && hasSameSums && hasNoNewData && HasNoNewJobs(plan, before) && hasNoMoreBudget
             && plan.Ends <= before.Ends && IsSubset(plan.People, before.People);
     }
+
+    private static bool HasNoNewJobs(StudyPlan plan, StudyPlan before) =>
+        IsSubset(plan.Jobs.Select(job => job.Hash), before.Jobs.Select(job => job.Hash))
+        && IsSubset(plan.Explore.Analyses, before.Explore.Analyses) && plan.Explore.Jobs <= before.Explore.Jobs
+        && plan.UnplannedJobs <= before.UnplannedJobs && (!plan.AllowsNetworks() || before.AllowsNetworks());
 
     private static bool IsSubset<T>(IEnumerable<T> items, IEnumerable<T> others) => !items.Except(others).Any();
 

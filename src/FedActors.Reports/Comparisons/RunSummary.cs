@@ -233,11 +233,11 @@ public sealed record PrivacySummary(
 /// <param name="Budget">The most that the hospital's policy allows for all jobs together.</param>
 public sealed record HospitalPrivacy(string Hospital, double Epsilon, double Delta, double Budget)
 {
+    /// <summary>The epsilon of the largest job that still fits. An older summary has its own figure.</summary>
+    public double Left { get => Remaining?.LargestJob.Epsilon ?? field; init; }
+
     /// <summary>What later jobs may still spend. Null in a summary from before FedActors 6.0.</summary>
     public BudgetLeft? Remaining { get; init; }
-
-    /// <summary>The epsilon of the largest job that still fits.</summary>
-    public double? Left => Remaining?.LargestJob.Epsilon;
 }
 
 /// <summary>Bytes over all hospitals and rounds. Up is from a hospital to the hub.</summary>

@@ -80,7 +80,7 @@ public sealed class PrivatePaperTests
         Assert.That(File.ReadAllText(Path.Combine(hospital, "policy.conf")),
             Does.Contain("maximum-access = private").And.Contain("epsilon-lifetime = 4"));
         var status = Fedactors.RunHere("privacy", "status", "--ledger", $"{hospital}/patients.ledger", "--json");
-        Assert.That((double)JsonNode.Parse(status.Output)!["spent"]!["epsilon"]!, Is.InRange(1.5, 2));
+        Assert.That((double)JsonNode.Parse(status.Output)!["spent"]!["epsilon"]!, Is.InRange(1.3, 1.7));
     }
 
     private string Run(params string[] command)

@@ -26,7 +26,7 @@ public sealed class PolicyFileTests
         var policy = Read(Min);
         Assert.That(policy with { Modes = [], Updates = null }, Is.EqualTo(new HospitalPolicy(
             "ward", [], new PrivacyBudget(4, 1e-5), new PrivacyBudget(2, 1e-6),
-            new CompositionRule(6, 1e-5), 2000, 3, 0, 0.5, 1,
+            new CompositionRule(7, 1e-5) { IsExact = true }, 2000, 3, 0, 0.5, 1,
             2000, 3, 1)));
         Assert.That(policy.Modes, Is.EqualTo(new[] { PrivacyMode.PatientLocal }));
         Assert.That(policy.Updates!.MaximumAccess, Is.EqualTo(AccessLevel.Private));

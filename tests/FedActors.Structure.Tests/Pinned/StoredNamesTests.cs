@@ -46,6 +46,7 @@ public sealed partial class StoredNamesTests
         ("owner.json", "IdentityOwner", "MembershipJson"),
         ("patients.json", "HospitalPatients+StartRecord", null),
         ("payload", "Payload+Plain", "StudyJson"),
+        ("profile.json", "DatasetProfile", "StudyJson"),
         ("releases", "ChainedEntry`1 ReleaseEntry", "ReleaseFile"),
         ("request.json", "JoinRequest", "MembershipJson"),
         ("result.json", "JobResult", "ResultJson"),

@@ -161,7 +161,6 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 + "all members can now read it with 'datasets show' at no further cost.";
             var document = JsonSerializer.SerializeToNode(profile, StudyJson.Options)!.AsObject();
             document.Remove("hospital");
-            document.Remove("signature");
             terminal.WriteResult(
                 parsed.GetValue(json), document, string.Join('\n', StudyText.ListProfiles([profile]).Prepend(summary)));
         });

@@ -45,7 +45,8 @@ public sealed class PrivacyLedgerTests
         Assert.That(ledger.Spent.Epsilon, Is.EqualTo(2 * Terms.Cost.Epsilon).Within(1e-14));
 
         var refusal = (PrivacyRefusal.BudgetExhausted)ledger.Charge("stroke", 1).Refusal();
-        Assert.That(refusal, Is.EqualTo(new PrivacyRefusal.BudgetExhausted("ward", ledger.Spent, Terms.Cost, Limit)));
+        var left = ledger.OpenAccount(Limit).Describe();
+        Assert.That(refusal, Is.EqualTo(new PrivacyRefusal.BudgetExhausted("ward", left, Terms.Cost, Limit)));
     }
 
     [Test]
