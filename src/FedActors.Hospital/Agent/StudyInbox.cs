@@ -33,6 +33,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
 
     private readonly HospitalStudies _studies = site.Studies!;
     private readonly RequestThrottle _throttle = new(site.Studies!);
+    private readonly BudgetKeeper _budget = new(site, log);
     private readonly HashSet<(Digest Request, FaultNumber? Number)> _logged = [];
 
     /// <summary>The reply to a question; null if it needs none.</summary>
@@ -46,7 +47,10 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         JobRelayed { Job: var job } =>
             StoreRequest(job.Hash, $"{job.Compiled} by {job.Author}", log => AdmitJob(log, job)),
         DatasetsRequested => new DatasetsListed(
-            site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))]),
+            site.Hospital, [.. _studies.ListDatasets().Select(dataset => dataset.SignedBy(site.Security.Key))])
+        {
+            Budget = _budget.Describe()?.SignedBy(site.Security.Key),
+        },
         _ => null,
     };
 
@@ -59,8 +63,10 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         _studies.OnAsked(requests);
         var facts = site.GatherFacts();
         var studyLog = _studies.StudyLog.Read();
+        _budget.ReturnRemainders(studyLog, requests);
         var authorizer = new JobAuthorizer(_studies.Reader, studyLog, facts);
         var projectedLog = studyLog;
+        var queue = _budget.OpenQueue(studyLog, requests);
         foreach (var request in requests.Distinct())
         {
             var answer = authorizer.Evaluate(request);
@@ -74,11 +80,13 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
                         "The rest of the study's budget or allowance is reserved for an earlier job.",
                         JobFaults.ApprovalPending);
             }
+            answer = WithBudgetWait(answer, studyLog, queue);
             if (studyLog.FindStudy(request) is { } study && study.Newest.Hash == request && studyLog.Damage is null)
                 answer = WithApprovalObstacle(answer, study) with
                 {
                     Use = study.WasApproved ? DescribeUse(study, facts.Now) : null,
                     IsUnused = !study.WasApproved,
+                    Budget = _budget.Describe(study),
                 };
             LogPendingRequest(studyLog, answer);
             if (answer.Verdict is Verdict.Approved or Verdict.Pending)
@@ -90,6 +98,18 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
     private Answered? Sign(Answered? answered) => answered is null
         ? null
         : answered with { Answers = [.. answered.Answers.Select(answer => answer.SignedBy(site.Security.Key))] };
+
+    private RequestVerdict WithBudgetWait(RequestVerdict answer, StudyLog studyLog, BudgetQueue? queue)
+    {
+        if (queue is null || answer.Verdict != Verdict.Approved || studyLog.FindJob(answer.Request) is not { } entry)
+            return answer;
+        var job = studyLog.GetStudy(entry).Read(entry, _studies.Reader);
+        if (!job.Charges($"{site.Hospital}") || !queue.Add(job) || entry.Begun is not null)
+            return answer;
+        return new RequestVerdict(answer.Request, Verdict.Pending,
+            "The job waits until earlier jobs have ended and returned their unused privacy budget.",
+            JobFaults.ApprovalPending);
+    }
 
     // The researchers should not wait for an officer who cannot approve.
     private RequestVerdict WithApprovalObstacle(RequestVerdict answer, StudyEntry study)
