@@ -21,6 +21,7 @@ public sealed class FalseAlarmTests
 
     [Test]
     [Category(Needs.SharedData)]
+    [Category("ManyRuns")]
     public Task At_most_one_deal_of_the_stroke_trial_in_twenty_has_a_finding(
         [ValueSource(nameof(StrokeJobs))] string job, [Values(5, 40)] int hospitals) =>
         DealAsync(DealtPatients.Open(Locate("stroke-trial", job), SharedFolder.Path("data/ist")), hospitals);

@@ -54,6 +54,7 @@ public sealed class CoverageTests
     [TestCase("gaussian", $"sbp ~ {Eight}", 1.80)]
     [TestCase("poisson", $"deficits ~ {Four}", 1.30)]
     [TestCase(Hazards, $"Surv(days, died) ~ {Four}", 1.14)]
+    [Category("ManyRuns")]
     public async Task The_intervals_of_the_strokes_cover_the_truth(string family, string formula, double width)
     {
         var model = await FitExactlyAsync(Strokes, family, formula);

@@ -103,7 +103,7 @@ public sealed class NoisyCurveTests
     [TestCase("", SickGetPlacebo, "")]
     [TestCase(Weights, SickGetPlacebo, "")]
     [TestCase(Weights, OldGetDrug, "")]
-    [Category("Slow")]
+    [Category("ManyRuns")]
     public async Task The_noise_gives_a_drug_without_effect_no_small_p_value(string keys, string world, string strata)
     {
         var job = $"formula = \"Surv(days, died) ~ drug{strata}\"\n{keys}";

@@ -57,6 +57,7 @@ public class PerceptronTests
     }
 
     [Test]
+    [Category("ManyRuns")]
     public void On_heart_disease_five_first_weights_give_the_federated_reference_within_its_spread()
     {
         var data = SampleData.HeartDisease();
@@ -110,6 +111,7 @@ public class PerceptronTests
     /// </summary>
     [TestCase(100, .8652)]
     [TestCase(200, .8436)]
+    [Category("ManyRuns")]
     public void On_heart_disease_the_pooled_perceptron_matches_the_NumPy_reference(
         int rounds, double expected)
     {

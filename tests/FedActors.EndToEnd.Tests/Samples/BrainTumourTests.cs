@@ -42,6 +42,7 @@ public sealed class BrainTumourTests
     }
 
     [Test]
+    [Category("ManyRuns")]
     public void Without_data_a_simulation_compares_Dice_on_synthetic_volumes_and_shows_outlines()
     {
         Run("simulate", "--rounds", "2");
