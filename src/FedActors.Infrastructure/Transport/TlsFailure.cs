@@ -10,5 +10,5 @@ public static class TlsFailure
         // Only a rejected certificate has no cause in the system's TLS library.
         failure.InnerException is AuthenticationException { InnerException: null }
             ? "The server did not present a valid certificate for this hub"
-            : "The TLS handshake failed. The hub needs TLS 1.3, which Windows 10 and Windows Server 2019 lack";
+            : "The TLS handshake failed. Use a system that has TLS 1.3, unlike Windows 10 and Windows Server 2019";
 }

@@ -69,7 +69,7 @@ public sealed class DatabaseDriverTests
             Is.EqualTo(["2 18446744073709551615", "59 70", " 7.25", "0 1", "M F"]));
     }
 
-    // This driver needs ICU, which a process loads only at its start.
+    // This driver needs ICU, which a process must load before anything else runs, even the tests' hook.
     [Test]
     public async Task The_driver_of_SQL_Server_loads_and_tries_to_connect()
     {
@@ -82,7 +82,8 @@ public sealed class DatabaseDriverTests
             node.hospital.datasets.ward { source = sqlserver, connection-file = ward.connection, query = "SELECT 1" }
             """);
 
-        var (_, output, error) = Fedactors.Run("data", "check", "--config", file);
+        using var check = Fedactors.Start([("DOTNET_STARTUP_HOOKS", "")], "data", "check", "--config", file);
+        var (_, output, error) = check.Wait();
 
         Assert.That(output + error, Does.Contain("FA-7130").And.Contain("to SQL Server").And.Not.Contain(Password));
     }
