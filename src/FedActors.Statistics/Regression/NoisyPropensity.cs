@@ -124,10 +124,21 @@ internal sealed class NoisyPropensity : IAnalysis
                 "The noise hides the balance of the arms. Include more patients, or raise privacy.epsilon.");
         var fit = Plan.Model.Read(state);
         var ofModel = Inference.Interval.Z975 * Math.Sqrt(new NoisyCoefficients(fit).PointNoise / fit.Variance);
-        return AddBalance(result, arms, ListScales(fit), double.Hypot(margin, ofModel), noise);
+        return AddSizes(AddBalance(result, arms, ListScales(fit), margin, ofModel), arms, noise);
     }
 
     private static double GetScale(double scale, int columns) => scale / Math.Sqrt(Math.Max(1, columns));
+
+    private static BalanceRow Shrink(BalanceRow row, double kept)
+    {
+        var shift = (1 - kept) * (row.TreatedWeighted - row.UntreatedWeighted) / 2;
+        return row with
+        {
+            UntreatedWeighted = row.UntreatedWeighted + shift,
+            TreatedWeighted = row.TreatedWeighted - shift,
+            SmdAfter = kept * row.SmdAfter,
+        };
+    }
 
     // With these, the columns have about the mean 0 and the variance 1.
     private static ColumnScale[] ListScales(CurrentFit fit) =>
@@ -136,9 +147,8 @@ internal sealed class NoisyPropensity : IAnalysis
             scale.Centre + scale.Scale * fit.Coordinates.Means[k + 1], scale.Scale * fit.Coordinates.Spreads[k + 1])),
     ];
 
-    private JobResult AddBalance(JobResult result, double[][] arms, ColumnScale[] scales, double margin, double noise)
+    private JobResult AddSizes(JobResult result, double[][] arms, double noise)
     {
-        var rows = _columns.Select((column, k) => Compare(column.Name, arms, scales[k], Totals + 3 * k)).ToList();
         var sizes = arms.Zip([ArmSizeRow.Untreated, ArmSizeRow.Treated], (arm, name) =>
         {
             var patients = Plan.Model.Cohort.RoundOrSuppress(arm[0] / TotalScale, noise / TotalScale);
@@ -146,9 +156,22 @@ internal sealed class NoisyPropensity : IAnalysis
             var shown = arm[2] > 4 * noise ? Math.Min(Math.Round(effective), patients) : double.NaN;
             return new ArmSizeRow(name, PublishedCount.Unrounded(patients), shown);
         });
-        result = result.Add(BalanceRow.Table.Write(rows)).Add(ArmSizeRow.Table.Write(sizes)).Explain(
+        return result.Add(ArmSizeRow.Table.Write(sizes));
+    }
+
+    // With overlap weights, a difference after weighting is the model's score, which the fit's own sums have found to
+    // be 0. The table weighs both measurements by their noise. The warning relies only on the new one.
+    private JobResult AddBalance(JobResult result, double[][] arms, ColumnScale[] scales, double ofSum, double ofModel)
+    {
+        var rows = _columns.Select((column, k) => Compare(column.Name, arms, scales[k], Totals + 3 * k)).ToList();
+        var margin = double.Hypot(ofSum, ofModel);
+        var kept = _estimand == Estimand.Overlap ? Math.Pow(ofModel / margin, 2) : 1;
+        result = result.Add(BalanceRow.Table.Write(rows.Select(row => Shrink(row, kept)))).Explain(
             "A standardised mean difference divides by the square root of the mean of both arms' unweighted variances. "
-            + $"The noise moves each by up to about {NumberText.Of(margin, 2)}.");
+            + $"The noise gives each a 95% margin of about {NumberText.Of(ofSum, 2)}.");
+        if (kept < 1)
+            result = result.Explain("The differences after weighting also use the sums of the propensity model, which "
+                + $"narrows their margin to {NumberText.Of(ofSum * Math.Sqrt(kept), 2)}.");
         var unbalanced = rows.Where(row => Math.Abs(row.SmdAfter) > PropensityWeights.MaxBalancedSmd + margin);
         return PropensityWeights.WarnOfImbalance(result, [.. unbalanced.Select(row => row.Term)]);
     }
