@@ -57,8 +57,11 @@ internal sealed class DateColumns(QueryContext context, TextField field)
             return Refuse(examples.FindAll(ValueAdvice.IsPartialDate));
         if (dates.Exists(HasShortYear) && !_declared.Exists(HasShortYearFormat))
             return Refuse(dates.FindAll(HasShortYear));
-        if (dates.Count == 0 && _declared.Count == 0)
-            return null;
+        return dates.Count == 0 && _declared.Count == 0 ? null : ChooseOrder(examples, dates, needsText);
+    }
+
+    private string? ChooseOrder(List<string> examples, List<string> dates, bool needsText)
+    {
         var hasOffsets = dates.Exists(HasOffset);
         if (hasOffsets && _isUsed)
             TimeZones.Require(context.Source, $"'{field.Name}' has times with an offset from UTC");

@@ -198,7 +198,8 @@ public sealed class DataCommandsTests
         string Answers(string file) => Fedactors.RunHere("predict", In("out"), "--data", In(file), "--json").Output;
 
         Assert.That(Answers("words.csv"), Is.EqualTo(Answers("numbers.csv")).And.Not.Empty);
-        Assert.That(Run("predict", In("out"), "--data", In("german.csv")), Does.Contain("separate thousands"));
+        Assert.That(Fedactors.RunHere("predict", In("out"), "--data", In("german.csv")).Error,
+            Does.Contain("FA-2005").And.Contain("separate thousands"));
     }
 
     [Test]
