@@ -164,8 +164,9 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
         {
             var hasEscapes = text.Contains("\\\"", StringComparison.Ordinal) && !options.Has("escape");
             // DuckDB does not accept another kind of line end after a closing quote.
-            var hasStrayQuote = QuotedPattern().Replace(text, "").Contains('"', StringComparison.Ordinal);
-            if (!hasStrayQuote && message.Contains(OpenQuote, StringComparison.Ordinal))
+            var unquoted = QuotedPattern().Replace(text.Trim(), "").AsSpan();
+            var joinsLines = unquoted.ContainsAny('\r', '\n') || message.Contains(OpenQuote, StringComparison.Ordinal);
+            if (joinsLines && !unquoted.Contains('"'))
                 message = InvalidState;
             throw Explain(hasEscapes ? OpenQuote : message, line);
         }
