@@ -8,7 +8,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
-using FedActors.Reports.Wording;
 
 namespace FedActors.Hospital.Admin.Officer;
 
@@ -116,9 +115,11 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         if (version.Plan.Budget is not { } budget)
             yield break;
         var studyLeft = review.Study.DescribeBudget(version, review.Reader);
-        yield return new("Study budget",
-            $"The study may spend {budget}. With its planned and earlier jobs, that is {studyLeft}.");
-        if (review.OpenAccount() is not { } account)
+        var account = review.OpenAccount();
+        if (account is not null || review.Study.WasApproved)
+            yield return new("Study budget",
+                $"The study may spend {budget}. With its planned and earlier jobs, that is {studyLeft}.");
+        if (account is null)
             yield break;
         var now = account.Describe();
         yield return new(
