@@ -31,7 +31,7 @@ public sealed class RehearseTests
 
         Assert.That(exitCode, Is.Zero, progress);
         AssertSignedAndRecorded(job, progress);
-        Assert.That(ListSpentEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0, 2.0, 2.0]).Within(1e-3));
+        Assert.That(ListGrantedEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0, 2.0, 2.0]).Within(1e-3));
         Assert.That(TrainedModel.Read(job.Out).Parameters, Has.Length.EqualTo(61).And.Some.Not.Zero);
         Assert.That(Directory.GetDirectories(job.PathOf("out", "nodes")).Select(Path.GetFileName),
             Is.EquivalentTo(["hub", "amsterdam", "berlin", "madrid", "milan", "paris"]));
@@ -244,7 +244,7 @@ public sealed class RehearseTests
         Assert.That(exitCode, Is.Zero, error);
         Assert.That(shown, Does.Contain("trial: done").And.Not.Contain($"{JsonNode.Parse(output)!["weightsSha256"]!}"));
         AssertSignedAndRecorded(job, error);
-        Assert.That(ListSpentEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0]).Within(1e-3));
+        Assert.That(ListGrantedEpsilons(job), Is.EqualTo([2.0, 2.0, 2.0]).Within(1e-3));
         Assert.That(job.PathOf("out", "model.json"), Does.Exist);
         Assert.That(ListProcesses(job), Is.Empty);
     }
@@ -301,9 +301,9 @@ public sealed class RehearseTests
         return rehearsal;
     }
 
-    private static IEnumerable<double> ListSpentEpsilons(MadeUpJob job) =>
+    private static IEnumerable<double> ListGrantedEpsilons(MadeUpJob job) =>
         Directory.GetFiles(job.Out, "*.ledger", SearchOption.AllDirectories)
-            .Select(file => LedgerContents.Of(file).Ledger!.Spent.Epsilon);
+            .Select(file => LedgerContents.Of(file).Ledger!.Grants.Single().Terms.Cost.Epsilon);
 
     private static MadeUpJob WithProgram(string manner)
     {
