@@ -37,7 +37,7 @@ public static class StudyText
     {
         var sizes = profiles.Select(string[] (profile) =>
         [
-            profile.Hospital, profile.FormatPatients(), $"± {profile.FormatShare(profile.CountMargin)}",
+            profile.Hospital, profile.FormatPatients(), profile.FormatShareMargin(),
             Invariant($"{profile.Taken:yyyy-MM-dd}"),
         ]);
         yield return "\nProfile. All figures contain privacy noise, and the margins of error are for 95%.";

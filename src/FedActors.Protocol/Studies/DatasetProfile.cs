@@ -34,6 +34,9 @@ public sealed record DatasetProfile(
     /// <summary>The same as a percentage.</summary>
     public string FormatShare(double count) => Invariant($"{100 * ToShare(count):0}%");
 
+    /// <summary>The margin of error of each share, rounded up.</summary>
+    public string FormatShareMargin() => Invariant($"± {Math.Ceiling(100 * ToShare(CountMargin)):0}%");
+
     /// <summary>The number of patients with its margin of error.</summary>
     public string FormatPatients() => Invariant($"{Math.Max(0, Patients):#,0} ± {PatientsMargin:#,0}");
 
