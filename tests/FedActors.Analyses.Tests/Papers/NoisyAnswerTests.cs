@@ -65,7 +65,7 @@ public sealed class NoisyAnswerTests
         AssertAgree(noisy, exact, name);
         var (age, exactAge) = (BalanceRow.Table.Read(noisy).First(), BalanceRow.Table.Read(exact).First());
         Assert.That(age.SmdBefore, Is.EqualTo(exactAge.SmdBefore).Within(0.08));
-        Assert.That(age.SmdAfter, Is.EqualTo(0).Within(0.1));
+        Assert.That(age.SmdAfter, Is.EqualTo(0).Within(estimand == "overlap" ? 0.04 : 0.1));
         Assert.That(age.Treated, Is.EqualTo(exactAge.Treated).Within(1));
         Assert.That(noisy.Warnings, Is.Empty);
     }

@@ -729,6 +729,8 @@ public sealed class QueryFilesTests
             .Rows, Is.EqualTo(60));
     }
 
+    [TestCase("Total,61,F,150\n\nExported 2024-03-01,,,",
+        "WHERE \"id\" IS DISTINCT FROM 'Total' AND \"id\" IS DISTINCT FROM 'Exported 2024-03-01'")]
     [TestCase("Total,,,150", "WHERE \"id\" IS DISTINCT FROM 'Total'")]
     [TestCase("Mean,50.1,,0.5", "WHERE \"id\" IS DISTINCT FROM 'Mean'")]
     [TestCase("exported by Ann,,,", "WHERE \"id\" IS DISTINCT FROM 'exported by Ann'")]
@@ -744,7 +746,7 @@ public sealed class QueryFilesTests
         {
             _files.Write(file, content);
             var fault = FaultOf($"FROM '{file}'");
-            Assert.That(fault.What, Does.Match($"^(The last row|Line 5[23]) of {file}"));
+            Assert.That(fault.What, Does.Match($"^(The last rows?|Line 5[23]) of {file}"));
             Assert.That(fault.Fix, Does.Contain(advice));
             var query = advice.StartsWith("WHERE", StringComparison.Ordinal) ? $"FROM '{file}' {advice}"
                 : $"FROM {advice.Replace("FILE", file, StringComparison.Ordinal)}";
