@@ -102,7 +102,8 @@ internal sealed class DateColumns(QueryContext context, TextField field)
 
     private Fault Describe(List<string> values) =>
         context.Describe(field, ValueAdvice.Choose(field.Name, values, field.Reference.Reader))
-            with { Number = DataFaults.QueryFailed };
+            with
+        { Number = DataFaults.QueryFailed };
 
     // One value of each shape, and each short word, which may be a marker.
     private List<string> ListShapes() => context.ListValues($$"""
