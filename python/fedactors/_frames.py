@@ -74,9 +74,10 @@ def normalize(frame: Any) -> pd.DataFrame:
     for level, name in enumerate(frame.index.names):
         if name is not None and str(name).lower() not in names:
             plain[name] = frame.index.get_level_values(level).array
-    for name, dtype in plain.dtypes.items():
+    for column, dtype in plain.dtypes.items():
         if hasattr(getattr(dtype, "pyarrow_dtype", None), "ordered"):  # Arrow's dictionary
-            plain[name] = plain[name].array.__arrow_array__().to_pandas().array
+            stored: Any = plain[column].array
+            plain[column] = stored.__arrow_array__().to_pandas().array
     return plain
 
 
