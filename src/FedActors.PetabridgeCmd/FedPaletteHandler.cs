@@ -6,7 +6,7 @@ using Host = Petabridge.Cmd.Host.PetabridgeCmd;
 namespace FedActors.PetabridgeCmd;
 
 /// <summary>Registers the operator commands with Petabridge.Cmd as <c>fed</c>.</summary>
-internal sealed class FedPaletteHandler(OperatorHub hub) : CommandPaletteHandler(FedCommands.Palette)
+public sealed class FedPaletteHandler(OperatorHub hub) : CommandPaletteHandler(FedCommands.Palette)
 {
     private Props _props = Props.Empty;
 

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.Loader;
 using FedActors.Protocol.Faults;
-using FedActors.Tables.Patients;
 
 namespace FedActors.Datasets.Queries;
 

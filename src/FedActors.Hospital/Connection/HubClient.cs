@@ -395,11 +395,11 @@ public sealed class HubClient : IHubClient
                 fix = $"The connection goes through the proxy {proxyAuthority}, which may be the cause. {fix}";
             return new(new Fault(number, what, $"{hub}", fix), isFinal, failure);
         }
-
-        // The message can quote a proxy's answer.
-        static string DescribeCause(Exception e) =>
-            UntrustedText.Sanitize(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
     }
+
+    // The message can quote a proxy's answer.
+    private static string DescribeCause(Exception e) =>
+        UntrustedText.Sanitize(e.GetBaseException().Message.Split('\n')[0].TrimEnd('.'));
 
     private static TimeSpan Min(TimeSpan span, TimeSpan other) => span < other ? span : other;
 
