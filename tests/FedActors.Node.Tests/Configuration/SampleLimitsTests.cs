@@ -72,9 +72,11 @@ public sealed class SampleLimitsTests
             var planned = StudyFile.Check(plan, AnalysisCatalog.BuiltIn);
             return StudyAccess.Derive(plan, planned, StudyAccess.LowestMinCount).Level;
         }
-        // Some samples write their jobs in code. Two of those always use differential privacy.
+        // Some samples write their jobs in code. Two of those always use differential privacy, and queries need no job.
         if (!File.Exists(Path.Combine(folder, "job.conf")))
-            return Path.GetFileName(folder) is "skin-lesions" or "csharp" ? AccessLevel.Private : AccessLevel.Trusted;
+            return Path.GetFileName(folder) is "skin-lesions" or "csharp" or "queries"
+                ? AccessLevel.Private
+                : AccessLevel.Trusted;
         var job = JobFile.Open(Path.Combine(folder, "job.conf"), []).Read();
         var run = AnalysisRun.Open(job.Compile(), new TrainKind().Outline);
         return StudyAccess.Derive(run, MadeUpStudy.NameHospitals(6), policyMinCount: 5).Level;
