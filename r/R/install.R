@@ -16,8 +16,7 @@ fa_install <- function(from) {
   invisible(folder)
 }
 
-# Each version of this package needs the program of the same version.
-installed_folder <- function() file.path(tools::R_user_dir("fedactors"), utils::packageVersion("fedactors"))
+installed_folder <- function() file.path(tools::R_user_dir("fedactors"), "bin")
 
 unpack_programs <- function(archive, work) {
   if (!file.exists(archive)) refuse("There is no file ", archive, ". Download the archive for your system first.")
