@@ -61,15 +61,18 @@ public sealed class PrivateNodesTests : IAsyncDisposable
         await officer.Profiles.ApproveAsync("ward", renews: false, default);
 
         using var endpoint = await HubEndpoint.ConnectAsync(_federation.Office.Researcher, OpenStudy.Silent, default);
-        var shown = await OperatorClient.AskAsync<DatasetDetails>(
-            endpoint, new OperatorRequest.ShowDataset("ward"), default);
+        var shown = await ShowAsync();
 
         Assert.That(SmallFederation.Hospitals.Select(one => _federation.LedgerOf(one).Grants.Count()),
             Is.EqualTo([2, 3, 1]));
         Assert.That(shown.Profiles.Single().Patients, Is.EqualTo(profile.Patients));
         Assert.That(profile.Patients, Is.EqualTo(8).Within(3 * profile.PatientsMargin));
-        Assert.That(shown.Budgets.Select(budget => budget.Totals.MuSquared),
-            Is.EqualTo(SmallFederation.Hospitals.Select(AddReleases)).Within(1e-4).Percent);
+        // A hospital returns a job's reserve when it next hears from the hub, which can be after the researcher does.
+        Assert.That(async () => (await ShowAsync()).Budgets.Select(budget => budget.Totals.MuSquared).ToList(),
+            Is.EqualTo(SmallFederation.Hospitals.Select(AddReleases).ToList()).Within(1e-4).Percent.After(60_000, 200));
+
+        Task<DatasetDetails> ShowAsync() =>
+            OperatorClient.AskAsync<DatasetDetails>(endpoint, new OperatorRequest.ShowDataset("ward"), default);
 
         // The sum of 1 / z^2 over the disclosure log, for the patients of each job who have been read most.
         double AddReleases(string hospital)

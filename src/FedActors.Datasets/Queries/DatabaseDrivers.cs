@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Globalization;
 using System.Reflection;
 using System.Runtime.Loader;
 using FedActors.Protocol.Faults;
@@ -31,10 +30,8 @@ public static class DatabaseDrivers
     /// is installed. Call this before anything uses a culture.</summary>
     public static void PrepareProcess()
     {
-        if (FindFolder(SqlServerAssembly) is null)
-            return;
-        AppContext.SetSwitch("System.Globalization.Invariant", false);
-        CultureInfo.DefaultThreadCurrentCulture = CultureInfo.InvariantCulture;
+        if (FindFolder(SqlServerAssembly) is not null)
+            AppContext.SetSwitch("System.Globalization.Invariant", false);
     }
 
     /// <exception cref="FaultException">FA-1007: there is no such driver.</exception>

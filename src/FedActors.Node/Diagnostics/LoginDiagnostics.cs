@@ -1,6 +1,6 @@
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Infrastructure.Storage;
-using FedActors.Node.Hosting;
+using FedActors.Node.Logins;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Web.Server;

@@ -1,6 +1,7 @@
 using FedActors.Hospital.Admin.Consoles;
 using FedActors.Infrastructure.Membership;
 using FedActors.Node.Configuration;
+using FedActors.Node.Logins;
 using FedActors.Protocol.Faults;
 using FedActors.Web.Server;
 using Microsoft.Extensions.Hosting;

@@ -12,6 +12,9 @@ internal static class UnlikelySurvivors
 
     private const double MaxStretch = 4;
 
+    // The bias is a share of the slopes. So the stretch fades below this variance of the linear predictor.
+    private const double StrongVariance = 0.25;
+
     /// <summary>For each coordinate, the multiple of the limit that it may reach. It is empty without times.</summary>
     public static double[] ListStretches(CurrentFit fit, double limit)
     {
@@ -27,6 +30,7 @@ internal static class UnlikelySurvivors
         var squaredWeight = shares.Dot([.. fit.Weights.Select(weight => weight * weight)]);
         var score = fit.HeavyWeight * hazard * Reach * Math.Sqrt(squaredWeight / fit.Variance);
         var stretch = Math.Min(MaxStretch, CurrentFit.ComputeStretch(CurrentFit.UsualReach * score / limit));
-        return Array.ConvertAll(shares, share => Math.Sqrt(1 + (stretch * stretch - 1) * share));
+        var strength = Math.Min(1, fit.MeasureMove(slopes) / StrongVariance);
+        return Array.ConvertAll(shares, share => Math.Sqrt(1 + (stretch * stretch - 1) * strength * share));
     }
 }

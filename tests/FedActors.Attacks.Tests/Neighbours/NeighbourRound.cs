@@ -34,6 +34,11 @@ internal sealed class NeighbourRound(StepExecutor.RunStep task, WatchedHospital 
         await CompareAnswersAsync(task with { IsDryRun = true });
         if (await CompareAnswersAsync(task) is not [StepExecutor.Computed first, StepExecutor.Computed second])
             return null;
+        if (!with.IsCharged)
+        {
+            Require(first.Update.SequenceEqual(second.Update), $"'{Step.Name}' is free of charge, but she changes it.");
+            return first.Update;
+        }
 
         var (charged, granted) = (with.Grant.Charged, with.Grant.Terms.Releases);
         Require(with.MaxPartsOfRow <= charged && charged <= granted,

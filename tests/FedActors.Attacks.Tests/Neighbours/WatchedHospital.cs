@@ -81,6 +81,9 @@ internal sealed class WatchedHospital : IHospitalData
     /// <summary>Whether the policy allows a round. It gets no patient.</summary>
     public bool Allows(RoundTask round) => StepRules.Check(round, _site) is null;
 
+    /// <summary>False as long as the job's filter has excluded this hospital by name.</summary>
+    public bool IsCharged => _ledger.Ledger.Grants.Any();
+
     /// <summary>The job's grant, after its first charge.</summary>
     public LedgerGrant Grant => _ledger.Ledger.Grants.Single();
 
@@ -95,7 +98,7 @@ internal sealed class WatchedHospital : IHospitalData
         // The hospitals share the job. The first one that checks a step also binds its parts for the others.
         WorkCounter.Current = task.IsDryRun ? null : Work;
         var result = await _trainer.RunAsync(task);
-        if (result is not StepExecutor.Computed)
+        if (result is not StepExecutor.Computed || !IsCharged)
             return result;
         foreach (var row in _patients!.Train.Rows.Concat(_patients.Test.Rows))
             _partsOfRows[row] = _partsOfRows.GetValueOrDefault(row) + task.Round.Step.Noise!.Parts;

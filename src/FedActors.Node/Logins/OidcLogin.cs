@@ -17,7 +17,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 
-namespace FedActors.Node.Hosting;
+namespace FedActors.Node.Logins;
 
 /// <summary>A door on a hospital's intranet, with TLS. The hospital's own provider of OpenID Connect logs people in.
 /// Only the members of one group get a login.</summary>

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 
-namespace FedActors.Node.Hosting;
+namespace FedActors.Node.Logins;
 
 /// <summary>Sends requests to a provider of OpenID Connect. The client's secret travels in a header, which is the
 /// standard's default. If the provider refuses that, it travels in the form.</summary>
