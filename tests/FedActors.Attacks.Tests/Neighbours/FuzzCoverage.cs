@@ -12,6 +12,7 @@ internal sealed class FuzzCoverage
     private static readonly string[] Refused =
     [
         "any: privacy.mode = off",
+        "any: privacy.weight", // a study turns a weight into an epsilon before the job runs
         "train: patients-per-coefficient", "train: training.algorithm = newton", "train: training.algorithm = sum",
         "train: training.algorithm = fedsgd",
         "train: training.batch-size", "train: evaluation.keep = best", "train: evaluation.patience",

@@ -235,6 +235,12 @@ internal sealed class HostileJob
 
     private void AddRegression()
     {
+        // Only a crude comparison of risks is counted instead of fitted, and free draws rarely hit it.
+        if (_keys.GetValueOrDefault("effects") is { } counted && _random.Next(2) == 0)
+        {
+            Set("family", "binomial");
+            Set("formula", Quote($"died ~ {counted}"));
+        }
         var family = Set("family", "binomial", "binomial", "gaussian", "poisson", "piecewise-exponential", "cox");
         var outcome = family switch
         {
