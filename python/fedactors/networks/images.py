@@ -81,7 +81,8 @@ def decode_mask(
     for channel in shares:
         if channel.any():
             channel.flat[channel.argmax()] = 1
-    return (shares >= 0.5).astype(np.float32)
+    # A turned mask keeps its file's memory order, but the node reads the bytes row by row.
+    return np.ascontiguousarray(shares >= 0.5, np.float32)
 
 
 def restore(probabilities: np.ndarray, grid: Grid) -> np.ndarray:

@@ -3,6 +3,9 @@
 import gzip
 import io
 import itertools
+import json
+import struct
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -203,6 +206,41 @@ class GridTests(unittest.TestCase):
         nibabel.save(to_nifti(TUMOUR).slicer[:, :, 3:8], folder / "mask.nii")
 
         assert_array_equal(fa.read_image(folder / "mask.nii", fa.Mask("m", SHAPE), image=folder / "scan.nii"), [TUMOUR])
+
+
+class DecoderProcessTests(unittest.TestCase):
+    """A node sees only the bytes that the decoder's process sends."""
+
+    def setUp(self):
+        command = [sys.executable, "-m", "fedactors.networks.images"]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        self.decoder = self.enterContext(subprocess.Popen(command, cwd=Path(__file__).parents[2], **pipes))
+
+    def ask(self, body, **request):
+        text = json.dumps({"sizes": [len(body)], **request}).encode()
+        self.decoder.stdin.write(struct.pack("<II", len(text), len(body)) + text + body)
+        self.decoder.stdin.flush()
+        lengths = struct.unpack("<II", self.decoder.stdout.read(8))
+        return json.loads(self.decoder.stdout.read(lengths[0])), self.decoder.stdout.read(lengths[1])
+
+    def test_a_mask_is_read_and_predicted_in_all_48_orientations(self):
+        volumes = list(list_orientations(to_nifti(TUMOUR)))
+        self.assertEqual(len({nibabel.aff2axcodes(volume.affine) for volume in volumes}), 48)
+        for shape, expected in [(SHAPE, TUMOUR), ((1, 10, 24, 32), None)]:
+            for index, volume in enumerate(volumes):
+                with self.subTest(index, shape=shape):
+                    image, pixels = self.ask(volume.to_bytes(), type="read", shape=shape, window=[0, 1])
+                    bright = np.float32(np.frombuffer(pixels, np.float32) >= 0.5)
+                    for mask in (volume, volumes[index - 7]):
+                        _, inside = self.ask(mask.to_bytes(), type="read", shape=shape, isMask=True, **image)
+                        assert_array_equal(np.frombuffer(inside, np.float32), bright)
+                    if expected is not None:
+                        assert_array_equal(bright, expected.ravel())
+
+                    _, file = self.ask(pixels, type="write", shape=shape, **image)
+                    written = nibabel.Nifti1Image.from_bytes(gzip.decompress(file))
+                    assert_array_equal(written.get_fdata(), volume.get_fdata())
+                    assert_allclose(written.affine, volume.affine, atol=1e-5)
 
 
 class LabelTests(unittest.TestCase):
