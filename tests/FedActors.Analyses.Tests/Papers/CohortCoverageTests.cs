@@ -24,7 +24,7 @@ public sealed class CohortCoverageTests
     // The file of the group "registry", which is in no package that CI installs.
     private static string Colon => Environment.GetEnvironmentVariable("FEDACTORS_COLON") ?? "";
 
-    private static TestCaseData[] RegistryWidths => Colon == "" ? [] : [new(1, 1.6), new(3, 1.25), new(8, 1.17)];
+    private static TestCaseData[] RegistryWidths => Colon == "" ? [] : [new(1, 1.6), new(3, 1.25), new(8, 1.15)];
 
     private Dictionary<string, Resampling[]> Models => field ??= RunR(_folder);
 
@@ -58,7 +58,9 @@ public sealed class CohortCoverageTests
 
             Assert.That(new Coverage(drawn).Covered, Is.AtLeast(0.92 - Slack));
             Assert.That(new Coverage(drawn).WorstCovered, Is.AtLeast(LeastCoverage));
-            Assert.That(ofSide.Width, Is.AtMost(width));
+            // Over the whole follow-up, R's own robust interval is 1.10 times as wide as its usual one.
+            var isWhole = model.Family == "cox" && !model.Formula.Contains("pmin");
+            Assert.That(ofSide.Width, Is.AtMost(isWhole ? Math.Max(width, 1.07 * 1.10) : width));
         }
     }
 

@@ -35,8 +35,8 @@ public sealed class ValidationCoverageTests
     [OneTimeTearDown]
     public void Delete() => Directory.Delete(_folder, recursive: true);
 
-    [TestCase(1, false, 1.6)]
-    [TestCase(1, true, 3)]
+    [TestCase(1, false, 1.4)]
+    [TestCase(1, true, 1.7)]
     [TestCase(8, false, 1.1)]
     [TestCase(8, true, 1.4)]
     public async Task The_intervals_cover_the_exact_figures(double epsilon, bool isSurvival, double width)

@@ -80,6 +80,22 @@ internal sealed record DifferenceQuery(IRowPredictor Predictor, NoisyComparison 
     }
 }
 
+/// <summary>What a patient adds to the sum that refines an AUROC or a C-index. A row adds its weight times a number
+/// from -1 to 1, whose unit follows from earlier noisy sums. So its vector is at most as long as its weight.</summary>
+internal sealed record InfluenceQuery(IRowPredictor Predictor, NoisyConcordance Concordance) : IPatientQuery
+{
+    public int ScratchLength => Predictor.ScratchLength;
+
+    public void Write(PatientRows patient, Span<double> vector)
+    {
+        foreach (var row in patient)
+        {
+            var influence = Concordance.GetInfluence(Predictor.Predict(row, patient.Scratch), row.Outcome);
+            vector[0] += row.Weight * influence / Concordance.LargestInfluence;
+        }
+    }
+}
+
 /// <summary>A prediction of one number, followed by some values of its row.</summary>
 /// <param name="First">The place of the first of these values.</param>
 internal sealed record ExtendedPrediction(IRowPredictor Inner, int First, int Count) : IRowPredictor

@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation.BySubgroup;
 using FedActors.Statistics.Evaluation.NoisyRanks;
 using FedActors.Statistics.Inference;
+using FedActors.Statistics.NoisySums;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Statistics.Evaluation.Noisy;
@@ -31,6 +32,9 @@ public sealed record NoisyOutcome(double[] Patients, double Noise)
 
     /// <summary>For yes or no, and for survival: one for each prediction, and then one for the times.</summary>
     internal ImmutableArray<RankScale> Scales { get; init; } = [];
+
+    /// <inheritdoc cref="EvaluationProgress.Influences"/>
+    internal NoisyEstimate? Influences { get; init; }
 
     /// <summary>For yes or no: the odds of the outcome.</summary>
     internal double Odds => Math.Max(1, Patients[1]) / Math.Max(1, Patients[0]);

@@ -26,12 +26,16 @@ public sealed record EvaluationProgress
     /// <summary>The mean of the sums of paired differences; null before the first one.</summary>
     public NoisyTotals? Differences { get; init; }
 
+    /// <summary>The mean of the sums that refine the AUROC or the C-index; null before the first one.</summary>
+    public NoisyTotals? Influences { get; init; }
+
     public static EvaluationProgress Read(AnalysisState state) => state.Find<EvaluationProgress>() ?? new();
 }
 
 /// <summary>The sums of a <see cref="PrivateEvaluation"/>. The first one or two find the quantiles of the predictions.
 /// The next ones repeat the question for the metrics, so that the reserve for a crash must pay for only one of them. If
-/// the job compares two predictions, the last two add their differences.</summary>
+/// the job compares two predictions, the last two add their differences. Otherwise, the last third may add the
+/// patients' influences on a noisy AUROC or C-index.</summary>
 /// <param name="limits">Its most rounds are the sums.</param>
 /// <param name="plan">Gives the evaluation, with the state's <see cref="EvaluationProgress"/>.</param>
 /// <param name="ask">Gives null if the job skips the sums. It can then not call its second argument.</param>
@@ -52,6 +56,7 @@ public sealed class NoisyEvaluationSums(
         Quantiles,
         Metrics,
         Differences,
+        Influences,
     }
 
     public AnalysisLimits Limits => field ??= limits();
@@ -69,6 +74,7 @@ public sealed class NoisyEvaluationSums(
         {
             Purpose.Quantiles => CorrectScales(test, sum),
             Purpose.Metrics => progress with { Metrics = Average(progress.Metrics, sum) },
+            Purpose.Influences => progress with { Influences = Average(progress.Influences, sum) },
             _ => progress with { Differences = Average(progress.Differences, sum) },
         });
     }
@@ -102,6 +108,7 @@ public sealed class NoisyEvaluationSums(
         {
             Purpose.Quantiles => test.RequestQuantiles(),
             Purpose.Metrics => test.RequestMetrics(),
+            Purpose.Influences => test.RequestInfluences(),
             _ => test.RequestDifferences(),
         };
     }
@@ -111,7 +118,9 @@ public sealed class NoisyEvaluationSums(
         var needsQuantiles = !test.Scales.IsEmpty && !EvaluationProgress.Read(state).IsLocated;
         if (needsQuantiles && state.Sums < Math.Min(MaxQuantileSums, Limits.MaxRounds / 3))
             return Purpose.Quantiles;
-        var isAmongLast = state.Sums >= Limits.MaxRounds - DifferenceSums;
-        return test.Predictions > 1 && isAmongLast ? Purpose.Differences : Purpose.Metrics;
+        var left = Limits.MaxRounds - state.Sums;
+        if (test.Predictions > 1)
+            return left <= DifferenceSums ? Purpose.Differences : Purpose.Metrics;
+        return left <= Limits.MaxRounds / 3 && test.NeedsInfluences ? Purpose.Influences : Purpose.Metrics;
     }
 }

@@ -7,9 +7,12 @@ namespace FedActors.Statistics.Evaluation.Noisy;
 
 /// <summary>An evaluation whose vector begins with a <see cref="RankTable"/>.</summary>
 /// <param name="tableWeight">The factor with which the vector holds the table.</param>
-internal abstract class NoisyRankEvaluation(RankTable table, double tableWeight) : NoisyEvaluation
+/// <param name="influences">As <see cref="EvaluationProgress.Influences"/>.</param>
+internal abstract class NoisyRankEvaluation(RankTable table, double tableWeight, NoisyEstimate? influences)
+    : NoisyEvaluation
 {
     private readonly double _tableWeight = tableWeight;
+    private readonly NoisyEstimate? _influences = influences;
 
     protected RankTable Table { get; } = table;
 
@@ -33,7 +36,7 @@ internal abstract class NoisyRankEvaluation(RankTable table, double tableWeight)
     public NoisyConcordance EstimateConcordance(double[] totals, double noise)
     {
         var own = ReadTable(totals, noise);
-        return new NoisyConcordance(Table, own.Values, own.Noise);
+        return new NoisyConcordance(Table, own.Values, own.Noise, _influences);
     }
 
     /// <summary>Whether the estimate stands out from the noise.</summary>

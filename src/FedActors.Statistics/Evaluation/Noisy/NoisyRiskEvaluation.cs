@@ -15,7 +15,7 @@ namespace FedActors.Statistics.Evaluation.Noisy;
 /// <summary>Evaluates risks.</summary>
 internal sealed class NoisyRiskEvaluation(NoisyOutcome outcome) : NoisyRankEvaluation(
     RankTable.ForRisks(outcome.Scales[0], outcome.Patients.Min() / outcome.Noise, FindLastNegative(outcome)),
-    TableWeight)
+    TableWeight, outcome.Influences)
 {
     private const double TableWeight = 0.97;
     private const double ErrorWeight = 0.24;

@@ -25,7 +25,7 @@ internal sealed class NoisySurvivalEvaluation : NoisyRankEvaluation
     public NoisySurvivalEvaluation(NoisyOutcome outcome, BaselineHazard? baseline) : base(
         RankTable.ForSurvival(outcome.Scales[0], outcome.Scales[^1], outcome.Patients[1] / outcome.Noise,
             outcome.TimeStep, baseline?.Times ?? []),
-        tableWeight: baseline is null ? 1 : Math.Sqrt(1 - RiskWeight * RiskWeight))
+        tableWeight: baseline is null ? 1 : Math.Sqrt(1 - RiskWeight * RiskWeight), outcome.Influences)
     {
         Patients = outcome.Patients[1];
         _calibration = baseline is null ? null : new NoisyRiskCalibration(baseline, Table);

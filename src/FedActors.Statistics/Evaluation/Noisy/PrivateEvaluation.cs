@@ -47,7 +47,8 @@ public sealed class PrivateEvaluation
         _levelWeight = Math.Sqrt(share / 2 / Math.Max(1, subgroups.Variables.Length));
         // Two compared predictions need equally fine bins.
         var noise = _second is null ? outcome.Noise / _overallWeight : outcome.Noise;
-        _overall = CreateEvaluation(goal, _outcome with { Noise = noise });
+        NoisyEstimate? influences = progress.Influences is var (sums, own) ? new(sums[0], 0, own * own) : null;
+        _overall = CreateEvaluation(goal, _outcome with { Noise = noise, Influences = influences });
         _byLevel = CreateEvaluation(rankOnly, _outcome with { Noise = double.PositiveInfinity });
         RequiredPatients = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
     }
@@ -66,6 +67,13 @@ public sealed class PrivateEvaluation
 
     /// <summary>2 if the job compares the model with another prediction, and otherwise 1.</summary>
     internal int Predictions => _outcome.TypicalScores.Length;
+
+    /// <summary>Whether the remaining sums serve the AUROC or the C-index alone. They do if its noise exceeds its
+    /// sampling error, unless subgroups need them.</summary>
+    internal bool NeedsInfluences =>
+        _progress.Influences is not null
+        || _progress.Metrics is not null && _overall is NoisyRankEvaluation && _subgroups.Variables.IsEmpty
+        && EstimateConcordance().Estimate is var found && found.NoiseVariance > found.SamplingVariance;
 
     private int SecondOffset => GetLevelOffset(_subgroups.Levels);
 
@@ -128,6 +136,9 @@ public sealed class PrivateEvaluation
     internal EvaluationRequest RequestDifferences() =>
         new(NoisyComparison.Length, predictor => new DifferenceQuery(Extend(predictor), CreateComparison()));
 
+    internal EvaluationRequest RequestInfluences() =>
+        new(Length: 1, predictor => new InfluenceQuery(Extend(predictor), EstimateConcordance()));
+
     private static string DescribePooling(string metric) =>
         $"The {metric} also compares patients from different hospitals, so it can reward differences between "
         + "hospitals, such as their case mix or scanners, and can be lower at each individual hospital. An evaluation "
@@ -159,18 +170,24 @@ public sealed class PrivateEvaluation
         return further == 0 ? predictor : new ExtendedPrediction(predictor, _subgroups.Variables.Length, further);
     }
 
+    private NoisyConcordance EstimateConcordance()
+    {
+        var (totals, noise) = _progress.Metrics!;
+        var own = Unweight(totals[.._overall.Length], _overallWeight);
+        return ((NoisyRankEvaluation)_overall).EstimateConcordance(own, noise / _overallWeight);
+    }
+
     private NoisyComparison CreateComparison()
     {
         var (totals, noise) = _progress.Metrics!;
-        var overallTotals = Unweight(totals[.._overall.Length], _overallWeight);
         if (_second is null)
         {
-            var patients = NoisyNumberEvaluation.CountPatients(overallTotals, noise / _overallWeight);
+            var own = Unweight(totals[.._overall.Length], _overallWeight);
+            var patients = NoisyNumberEvaluation.CountPatients(own, noise / _overallWeight);
             return new ErrorComparison(_outcome.LargestError, _goal.Target.Scale ?? 1, patients);
         }
         var secondWeight = Math.Sqrt(ShareOfSecond);
-        return new RankComparison(
-            ((NoisyRankEvaluation)_overall).EstimateConcordance(overallTotals, noise / _overallWeight),
+        return new RankComparison(EstimateConcordance(),
             _second.EstimateConcordance(Unweight(totals[SecondOffset..], secondWeight), noise / secondWeight));
     }
 

@@ -1,3 +1,10 @@
+//  The AUROC or the C-index with noise
+//      It is a ratio of two quadratic forms of a noisy table, so its errors follow from the delta method.
+//  Refined:  the table also says how much each patient moves the estimate. These influences add up to 0 in the noisy
+//            table, so their sum over the real patients measures the error that the noise has caused. That sum is one
+//            number, and has less noise than the many cells. Both count with the inverse of their variance.
+//  Source:   the one-step estimator; van der Vaart, "Asymptotic Statistics", 1998, section 5.7.
+
 using System.Collections.Immutable;
 using FedActors.Statistics.Inference;
 using FedActors.Statistics.NoisySums;
@@ -5,8 +12,7 @@ using FedActors.Tables.Formulas;
 
 namespace FedActors.Statistics.Evaluation.NoisyRanks;
 
-/// <summary>The AUROC or the C-index of a <see cref="RankTable"/>. It is a ratio of two quadratic forms, so its errors
-/// follow from the delta method.</summary>
+/// <summary>The AUROC or the C-index of a <see cref="RankTable"/>.</summary>
 internal sealed class NoisyConcordance
 {
     // The mean square of a position that is spread evenly from -1 to 1.
@@ -17,7 +23,8 @@ internal sealed class NoisyConcordance
 
     /// <param name="totals">Begin with those of the table.</param>
     /// <param name="noise">The standard deviation of each total.</param>
-    public NoisyConcordance(RankTable table, double[] totals, double noise)
+    /// <param name="influences">A later sum of the influences, in units of the largest; null if there is none.</param>
+    public NoisyConcordance(RankTable table, double[] totals, double noise, NoisyEstimate? influences = null)
     {
         _table = table;
         var sums = table.Read(totals);
@@ -42,7 +49,9 @@ internal sealed class NoisyConcordance
         ProductVariance = AddProductVariances(noises, somersD) / (pairs * pairs);
         Correction = table.Total([.. Multiply(_influences, sums)], RankSum.ScorePositions, _ => true);
         var noiseVariance = AddSquares(Multiply(_influences, noises));
-        Estimate = new NoisyEstimate((1 + somersD) / 2, AddSamplingVariances(sums), noiseVariance);
+        LargestInfluence = Math.Max(1e-12, table.BoundCombination(_influences));
+        var ofTable = new NoisyEstimate((1 + somersD) / 2, AddSamplingVariances(sums), noiseVariance);
+        Estimate = influences is { } sum ? Refine(ofTable, sum) : ofTable;
     }
 
     public NoisyEstimate Estimate { get; }
@@ -55,6 +64,9 @@ internal sealed class NoisyConcordance
 
     /// <summary>What the positions within the bins add to the estimate.</summary>
     public double Correction { get; }
+
+    /// <summary>No <see cref="GetInfluence"/> is further from 0.</summary>
+    public double LargestInfluence { get; }
 
     public double Value => Math.Clamp(Estimate.Value, 0, 1);
 
@@ -86,6 +98,15 @@ internal sealed class NoisyConcordance
         values.Zip(factors, (value, factor) => value * factor);
 
     private static double AddSquares(IEnumerable<double> values) => values.Sum(value => value * value);
+
+    private NoisyEstimate Refine(NoisyEstimate ofTable, NoisyEstimate influences)
+    {
+        var ofPairs = ofTable.NoiseVariance / Math.Max(1, SignalToNoise * SignalToNoise);
+        var variance = LargestInfluence * LargestInfluence * influences.NoiseVariance + ProductVariance + ofPairs;
+        var share = ofTable.NoiseVariance / (ofTable.NoiseVariance + variance);
+        var value = ofTable.Value + share * LargestInfluence * influences.Value;
+        return new NoisyEstimate(value, ofTable.SamplingVariance, share * variance);
+    }
 
     private double AddSamplingVariances(double[] sums) => _table.Entries.Select((entry, k) =>
     {

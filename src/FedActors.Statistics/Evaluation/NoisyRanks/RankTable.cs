@@ -115,6 +115,10 @@ internal sealed class RankTable
         return sum;
     }
 
+    /// <summary>The furthest that <see cref="Combine"/> can be from 0.</summary>
+    public double BoundCombination(ImmutableArray<double> factors) =>
+        factors.Chunk(_weights.Length).Max(cell => cell.Sum(Math.Abs));
+
     /// <summary>The totals without their weights.</summary>
     public double[] Read(double[] totals) => [.. Entries.Select((entry, k) => totals[k] / GetWeight(entry.Sum))];
 
