@@ -26,15 +26,19 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
 
     /// <summary>The jobs in the order of <see cref="Sort"/>.</summary>
     /// <exception cref="FaultException">A job has faults.</exception>
-    public List<Entry> Compile(IReadOnlyList<JobSource> jobs)
+    public List<Entry> Compile(IReadOnlyList<JobSource> jobs) => Fit(jobs).Entries;
+
+    /// <summary>The shares that <see cref="Compile(IReadOnlyList{JobSource})"/> gives to these jobs, for a simulation.
+    /// That may lack a dictionary, and then cannot tell what sampling costs.</summary>
+    public BudgetShares ChooseShares(IReadOnlyList<JobSource> jobs)
     {
-        // A job with sampling can take more of the study's budget than its epsilon suggests.
-        for (var scale = 1.0; ; scale *= 0.9)
+        try
         {
-            var shares = new BudgetShares(study, jobs, Begun) { Scale = scale };
-            var entries = Compile(jobs, shares);
-            if (!shares.HasWeights || scale < MinScale || FitsBudget(entries))
-                return entries;
+            return Fit(jobs).Shares;
+        }
+        catch (FaultException)
+        {
+            return new BudgetShares(study, jobs, Begun);
         }
     }
 
@@ -81,6 +85,18 @@ internal sealed class PlanCompiler(StudyPlan study, AnalysisCatalog catalog)
             return null;
         var others = jobs.Where(other => other != job).ToList();
         return others.Find(other => other.FindName() == named) ?? others.Find(other => other.Aliases.Contains(named));
+    }
+
+    // A job with sampling can take more of the study's budget than its epsilon suggests.
+    private (BudgetShares Shares, List<Entry> Entries) Fit(IReadOnlyList<JobSource> jobs)
+    {
+        for (var scale = 1.0; ; scale *= 0.9)
+        {
+            var shares = new BudgetShares(study, jobs, Begun) { Scale = scale };
+            var entries = Compile(jobs, shares);
+            if (!shares.HasWeights || scale < MinScale || FitsBudget(entries))
+                return (shares, entries);
+        }
     }
 
     private List<Entry> Compile(IReadOnlyList<JobSource> jobs, BudgetShares shares)

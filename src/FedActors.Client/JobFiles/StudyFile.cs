@@ -29,22 +29,6 @@ public static class StudyFile
     public static StudyPlan Read(string path, AnalysisCatalog? catalog = null, Action<string>? onNote = null) =>
         Read(path, catalog, onNote, begun: []);
 
-    /// <summary>The override that gives a job with a weight its share of the study's budget, for a simulation. Empty
-    /// for any other job, and for one that the study does not plan.</summary>
-    /// <inheritdoc cref="ReadWithoutJobs(string)" path="/exception"/>
-    public static ImmutableArray<KeyValuePair<string, string>> ListShareOverrides(string study, string job)
-    {
-        var source = JobSource.Read(job);
-        if (!source.Has(BudgetShares.WeightKey))
-            return [];
-        var planned = ListJobFiles(study)!.Select(JobSource.Read).ToList();
-        var namesake = planned.Find(other => other.FindName() == source.FindName());
-        var shares = new BudgetShares(ReadWithoutJobs(study), planned, begun: []);
-        if (namesake is null || shares.FindEpsilon(namesake) is not { } epsilon)
-            return [];
-        return [new($"job.privacy.{BudgetShares.ShareKey}", NumberText.Of(epsilon))];
-    }
-
     /// <param name="begun">As <see cref="PlanCompiler.Begun"/>.</param>
     internal static StudyPlan Read(
         string path, AnalysisCatalog? catalog, Action<string>? onNote, ImmutableArray<CompiledJob> begun)

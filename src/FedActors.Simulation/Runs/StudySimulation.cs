@@ -21,6 +21,7 @@ public static class StudySimulation
         var study = StudyFile.ReadWithoutJobs(options.JobFile);
         NoteIfFederationWouldRefuse(options, progress);
         var pages = new StudyFolder(options.FolderOf(study.Name), options.Force, other => other.HoldsUnsignedResult);
+        var shares = new SimulatedShares(options.JobFile, options.Catalog);
         var told = new HashSet<string>();
         var outcomes = new List<PlannedOutcome>();
         foreach (var path in StudyFile.SortJobFiles(StudyFile.ListJobFiles(options.JobFile)!))
@@ -28,7 +29,7 @@ public static class StudySimulation
             var name = Path.GetFileNameWithoutExtension(path);
             try
             {
-                var overrides = StudyFile.ListShareOverrides(options.JobFile, path).AddRange(options.Overrides);
+                var overrides = shares.ListOverrides(path).AddRange(options.Overrides);
                 var own = LocateModel(options with { JobFile = path, Study = study, Overrides = overrides }, outcomes);
                 var file = own.OpenFile();
                 name = file.Read().ShortName;

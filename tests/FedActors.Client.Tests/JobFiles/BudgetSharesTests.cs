@@ -43,8 +43,25 @@ public sealed class BudgetSharesTests : IDisposable
 
         Assert.That(JobSubmission.Prepare(JobSource.Read(job).Open(plan), plan).Compiled.Hash,
             Is.EqualTo(plan.Jobs[1].Hash));
-        Assert.That(JobFile.Open(job, StudyFile.ListShareOverrides(file, job)).Read().Privacy,
+        Assert.That(JobFile.Open(job, new SimulatedShares(file).ListOverrides(job)).Read().Privacy,
             Is.EqualTo(JobContext.Read(plan.Jobs[1]).Privacy));
+    }
+
+    [Test]
+    public void A_simulation_makes_the_same_room_for_sampling_as_the_proposal()
+    {
+        const string Cost = "epsilon = 1.45, delta = 1e-5";
+        var file = WriteStudy("privacy { epsilon = 2, delta = 1e-6 }", "privacy.weight = 1", $"privacy {{ {Cost} }}");
+        var unsampled = ReadEpsilon(StudyFile.Read(file).Jobs[0]);
+        File.WriteAllText(Path.Combine(_folder, "job1.conf"), $$"""
+            job { name = job1, target = y, dictionary { x.type = boolean, y.type = boolean }
+              training { algorithm = dp-sgd, rounds = 20 }, privacy { {{Cost}}, sampling-rate = 0.001 } }
+            """);
+        var job = Path.Combine(_folder, "job0.conf");
+
+        var simulated = JobFile.Open(job, new SimulatedShares(file).ListOverrides(job)).Read().Privacy.Epsilon;
+
+        Assert.That(simulated, Is.EqualTo(ReadEpsilon(StudyFile.Read(file).Jobs[0])).And.LessThan(unsampled));
     }
 
     [Test]

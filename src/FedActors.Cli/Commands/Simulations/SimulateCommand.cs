@@ -57,7 +57,7 @@ internal static class SimulateCommand
             var values =
                 ParseOverrides(parsed.GetValue(set) ?? [], parsed.GetValue(seed), parsed.GetValue(rounds), sweeps);
             if (parsed.GetValue(study) is { } plan)
-                values = StudyFile.ListShareOverrides(plan, parsed.GetValue(job)!).AddRange(values);
+                values = new SimulatedShares(plan).ListOverrides(parsed.GetValue(job)!).AddRange(values);
             var options = new SimulationOptions(
                 parsed.GetValue(job)!, parsed.GetValue(data), parsed.GetValue(output), values, parsed.GetValue(fresh))
             {
