@@ -49,8 +49,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     {
         if (study.Budget is not { } budget)
             return null;
-        return Admit(OpenAccount(budget, planned), others)?.Describe()
-            ?? new BudgetLeft(UsedShare: 1, LargestJob: default, JobsOfEpsilonOne: 0);
+        return Admit(OpenAccount(budget, planned), others)?.Describe() ?? BudgetLeft.Nothing;
     }
 
     /// <summary>FA-8105 if the job does not stay within this version of its study; otherwise null.</summary>

@@ -66,10 +66,10 @@ internal sealed class CodeColumns(QueryContext context)
             var shownName = parent is null ? column : "FIELD";
             var seesQuotes = type == "JSON"
                 && (parent is null ? _uses.UsesQuotedJsonValue(name) : _uses.SeesQuotesOf(parent, name, isStructure));
-            if (seesQuotes && SqlStatements.Run(context.Connection, $"""
+            if (seesQuotes && context.IsTrue($"""
                 SELECT bool_or(kind = 'VARCHAR') AND NOT bool_or(kind IN ('OBJECT', 'ARRAY'))
                 FROM (SELECT json_type({column}) AS kind FROM {table})
-                """) is true)
+                """))
                 throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                     $"'{path}' has the type JSON, for example because it has both numbers and strings. Its strings "
                         + "keep their quotes, so joins, groups and comparisons on it would be wrong.", _where,
@@ -139,10 +139,10 @@ internal sealed class CodeColumns(QueryContext context)
         var ids = columns.Select((column, side) =>
             $"SELECT DISTINCT {side} AS side, {Sql.Name(column.Name)} AS id FROM {column.RawTextTable}");
         var name = columns[0].Name;
-        if (SqlStatements.Run(context.Connection, $"""
+        if (context.IsTrue($"""
             SELECT true FROM ({string.Join(" UNION ALL ", ids)}) WHERE id IS NOT NULL
             GROUP BY lower(ltrim(trim(id), '0')) HAVING count(DISTINCT side) > 1 AND count(DISTINCT id) = count(*)
-            """) is true)
+            """))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The query joins files on '{name}', but some values differ only in spaces, capitalisation or leading "
                     + "zeros, so the join would lose their rows.", _where,
@@ -154,9 +154,8 @@ internal sealed class CodeColumns(QueryContext context)
     {
         var name = Sql.Name(column.Name);
         var text = Sql.Text(column.Name);
-        if (SqlStatements.Run(context.Connection,
-            $"SELECT true FROM {column.RawTextTable} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT "
-                + $"1") is true)
+        if (context.IsTrue(
+            $"SELECT true FROM {column.RawTextTable} WHERE lower({name}::VARCHAR) NOT IN ('true', 'false') LIMIT 1"))
             throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,
                 $"The query casts {text} to text, but reads it as true and false. Words such as yes or F would change.",
                 _where, $"Leave out the cast, or specify the type: read_csv('FILE', types = {{{text}: 'VARCHAR'}})."));
@@ -168,14 +167,14 @@ internal sealed class CodeColumns(QueryContext context)
         var codes = columns.Select((csvColumn, side) =>
             $"SELECT DISTINCT {side} AS side, trim({Sql.Name(csvColumn.Name)}::VARCHAR) AS code FROM "
                 + $"{csvColumn.RawTextTable}");
-        if (SqlStatements.Run(context.Connection, $"""
+        if (!context.IsTrue($"""
             SELECT true
             FROM (SELECT *, replace(code, ',', '.') AS pointed, try_cast(pointed AS DOUBLE) AS number
                   FROM ({string.Join(" UNION ALL ", codes)}))
             WHERE number IS NOT NULL GROUP BY number
             HAVING count(*) > count(DISTINCT side) OR count(DISTINCT regexp_replace(pointed, '^0+|\.0$', '', 'g')) > 1
                 OR {keepsSpelling} AND bool_or(number::VARCHAR NOT IN (code, code || '.0'))
-            """) is not true)
+            """))
             return;
         var name = columns.First(IsNumber).Name;
         throw new FaultException(new Fault(AnalysisFaults.ValueNotAllowed,

@@ -12,6 +12,8 @@ namespace FedActors.Protocol.Studies;
 /// <param name="JobsOfEpsilonOne">How many such jobs fit, even if each uses up its reserve for failures.</param>
 public sealed record BudgetLeft(double UsedShare, PrivacyBudget LargestJob, int JobsOfEpsilonOne)
 {
+    public static BudgetLeft Nothing { get; } = new(UsedShare: 1, LargestJob: default, JobsOfEpsilonOne: 0);
+
     /// <summary>The used share as a percentage, rounded up.</summary>
     public string FormatUsed() => Invariant($"{Math.Max(0, Math.Ceiling(100 * UsedShare - 1e-4)):0}%");
 

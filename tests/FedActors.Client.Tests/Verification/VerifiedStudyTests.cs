@@ -4,6 +4,7 @@ using FedActors.Client.Signing;
 using FedActors.Client.Verification;
 using FedActors.Core.Settings;
 using FedActors.Infrastructure.Api;
+using FedActors.Infrastructure.Commands;
 using FedActors.Infrastructure.Hocon;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Storage;
@@ -48,6 +49,39 @@ public sealed class VerifiedStudyTests
         foreach (var key in _keys.Values)
             key.Dispose();
         Directory.Delete(_folder, recursive: true);
+    }
+
+    [Test]
+    public void The_hub_can_neither_alter_nor_move_a_profile_or_a_budget()
+    {
+        var (name, other) = ($"{Hospitals[0]}", $"{Hospitals[1]}");
+        var ages = new ProfileHistogram("age", ["young", "old"], [60], [40, 60], Missing: 3);
+        var profile = new DatasetProfile(name, "ward", default, new(1, 1e-6), 100, 5, 9, [ages]).SignedBy(_keys[name]);
+        var totals = new PrivacyTotals(null, 0, IsExact: false, 0, 0, default);
+        var budget = new BudgetStatement(name, BudgetLeft.Nothing, new(8, 1e-5), new(3, 1e-6), 900, totals)
+            .SignedBy(_keys[name]);
+        DatasetProfile[] forgedProfiles =
+        [
+            profile with { Patients = 101 }, profile with { CountMargin = 1 }, profile with { Columns = [] },
+            profile with { Columns = [ages with { Counts = [60, 40] }] }, profile with { Hospital = other },
+            profile with { Columns = [ages with { Edges = [70] }] }, profile with { Hospital = "../x" },
+            (profile with { Dataset = "another" }).SignedBy(_keys[name]), profile.SignedBy(_keys["hub"]),
+        ];
+        BudgetStatement[] forgedBudgets =
+        [
+            budget with { Left = budget.Left with { UsedShare = 0 } }, budget with { NominalPatients = 1 },
+            budget with { Hospital = other }, budget with { Study = budget.Left }, budget.SignedBy(_keys[other]),
+        ];
+        var reply =
+            new DatasetDetails("ward", [name], "", [], default, []) { Profiles = [profile], Budgets = [budget] };
+        var check = new SignedProfiles(new OperatorRequest.ShowDataset("ward"), _members);
+
+        Assert.That(check.Check(reply).Profiles, Is.EqualTo([profile]));
+        Assert.That(check.Check(reply).Budgets, Is.EqualTo([budget]));
+        foreach (var forged in forgedProfiles)
+            Assert.Throws<FaultException>(() => check.Check(reply with { Profiles = [forged] }), $"{forged}");
+        foreach (var forged in forgedBudgets)
+            Assert.Throws<FaultException>(() => check.Check(reply with { Budgets = [forged] }), $"{forged}");
     }
 
     [Test]

@@ -77,7 +77,7 @@ public sealed class PrivacyAccount
     public BudgetLeft Describe()
     {
         if (_limit.Epsilon <= 0 || _limit.Delta <= 0)
-            return new BudgetLeft(UsedShare: 1, LargestJob: default, JobsOfEpsilonOne: 0);
+            return BudgetLeft.Nothing;
         if (IsBasic)
             return DescribeBasic();
         var room = MeasureRoom();
@@ -131,7 +131,7 @@ public sealed class PrivacyAccount
         var spent = _filter.Spent;
         var used = Math.Min(1, Math.Max(spent.Epsilon / _limit.Epsilon, spent.Delta / _limit.Delta));
         if (used == 1)
-            return new BudgetLeft(used, LargestJob: default, JobsOfEpsilonOne: 0);
+            return BudgetLeft.Nothing;
         var left = new PrivacyBudget(_limit.Epsilon - spent.Epsilon, _limit.Delta - spent.Delta);
         var jobs = Math.Min(left.Epsilon, left.Delta / JobDelta) + 1e-9;
         return new BudgetLeft(used, left, (int)Math.Min(MaxJobs, jobs));
