@@ -101,7 +101,7 @@ public class SeededFaultsTests
 
     // Each of these faults needs up to a minute of simulation or fuzzing.
     private static IEnumerable<SeededFault> ListSimulatedFaults() =>
-        Faults.Where(fault => fault.Red is Simulator or LyingHub or OldDisk or Revisions);
+        Faults.Where(fault => fault.Red is Simulator or OldDisk or Revisions || FuzzTests.Contains(fault.Red));
 
     private static byte[] Compile(Source source)
     {
