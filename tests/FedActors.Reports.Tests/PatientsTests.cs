@@ -35,8 +35,9 @@ public sealed class PatientsTests
     [Test]
     public void The_table_of_characteristics_counts_patients_and_describes_each_column()
     {
-        var table = HospitalsTable.Create(Cohort, Preparation, "Ill");
-        Assert.That(table.Head, Is.EqualTo((string[])["Characteristic", "all (n = 5)", "bonn (n = 3)", "ulm (n = 3)"]));
+        var table = HospitalsTable.Create(Cohort, Preparation, new([]), "Ill");
+        Assert.That(table.Head,
+            Is.EqualTo((string[])["Characteristic", "All patients (n = 5)", "bonn (n = 3)", "ulm (n = 3)"]));
         Assert.That(table.Rows, Is.EqualTo((string[][])
         [
             ["Ill, n (%)", "3 (60.0)", "2 (66.7)", "1 (33.3)"],
@@ -48,5 +49,21 @@ public sealed class PatientsTests
             ["  II", "2 (40.0)", "1 (33.3)", "1 (33.3)"],
             ["  III", "2 (40.0)", "1 (33.3)", "1 (33.3)"],
         ]));
+    }
+
+    [Test]
+    public void The_dictionary_gives_the_labels_and_the_order()
+    {
+        var stage = new DeclaredColumn("stage", ColumnType.Category)
+        {
+            Label = "Tumour stage",
+            Values = ["III", "I", "II"],
+            Labels = ["late", "early", "middle"],
+        };
+
+        var table = HospitalsTable.Create(Cohort, Preparation, new([stage]), "Ill");
+
+        Assert.That(table.Rows[^4..].Select(row => row[0]),
+            Is.EqualTo(["Tumour stage, n (%)", "  late", "  early", "  middle"]));
     }
 }

@@ -367,6 +367,6 @@ public sealed class ReportTests
         PageText.Parse(page).Descendants("table")
             .Select(table => (string[][])[.. table.Descendants("tr").Select(row => (string[])
                 [.. row.Elements().Where(cell => cell.Attribute("class")?.Value != "drawn")
-                    .Select(cell => cell.Value.Replace("\u00a0=\u00a0", " = "))])])
+                    .Select(cell => cell.Value)])])
             .First(rows => rows[0].Take(head.Length).SequenceEqual(head));
 }

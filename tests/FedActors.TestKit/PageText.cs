@@ -9,12 +9,15 @@ public static partial class PageText
 {
     private const char UnbreakableSpace = '\u00a0';
 
-    /// <summary>The page's elements. This fails if a tag is not closed.</summary>
+    /// <summary>The elements that a wide screen shows. This fails if a tag is not closed.</summary>
     public static XElement Parse(string page)
     {
         var html = page[page.IndexOf("<html", StringComparison.Ordinal)..];
         var decoded = EntityUnknownToXml().Replace(html, match => WebUtility.HtmlDecode(match.Value));
-        return XElement.Parse(VoidElement().Replace(decoded, "<$1/>").Replace(UnbreakableSpace, ' '));
+        var xml = VoidElement().Replace(decoded, "<$1/>").Replace(UnbreakableSpace, ' ').Replace("&#xA0;", " ");
+        var root = XElement.Parse(xml);
+        root.Descendants().Where(part => $"{part.Attribute("class")?.Value}".Split(' ').Contains("compact")).Remove();
+        return root;
     }
 
     /// <summary>The visible text, in one line.</summary>

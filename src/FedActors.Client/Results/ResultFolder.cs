@@ -247,6 +247,10 @@ public sealed class ResultFolder(string path)
         Write("report.html", Encoding.UTF8.GetBytes(PageRenderer.Render(view)));
     }
 
+    /// <inheritdoc cref="PageRenderer.LinkToIndex"/>
+    internal void LinkReportTo(string indexFile) =>
+        WriteText("report.html", Read("report.html", page => PageRenderer.LinkToIndex(page, indexFile)));
+
     /// <summary>
     /// Adds committed rounds to <c>rounds.jsonl</c> during the run, so that users can follow it. At the end, the whole
     /// file is written again.

@@ -18,11 +18,12 @@ public static class HospitalGains
 
         string[] models = ["Local", "Federated", "Adapted"];
         var hasOwnTests = mean.Own.All(double.IsFinite);
-        var ownHeads = hasOwnTests ? models.Select(model => $"{model}, own") : [];
+        var heads = hasOwnTests
+            ? ((string[])["own", "all"]).SelectMany(_ => models, (whose, model) => $"{model} on {whose} patients")
+            : models;
         var patients = hasOwnTests ? "its own test patients and on all" : "all test patients";
         return new TextTable("adapted", $"{MetricInfo.Of(metric).Name} of each hospital's models, on {patients}",
-            ["Hospital", .. ownHeads, .. models.Select(model => $"{model}, all")],
-            [.. rows.Append(mean).Select(FormatRow)])
+            ["Hospital", .. heads], [.. rows.Append(mean).Select(FormatRow)])
         {
             Note = string.Join(' ', ListNotes(run, adapted)),
         };

@@ -35,9 +35,9 @@ internal static class Headline
             ?? (result.Terms.IsEmpty ? SummariseCurves(result) : SummariseTerms(result));
         if (summary is null)
             return null;
-        var outcome = result.FindRole(ResultRoles.Outcome);
+        var outcome = result.FindRole(ResultRoles.Outcome) is { Length: > 0 } name ? $" The outcome is “{name}”." : "";
         var scope = result.IsWithinHospitals ? $" {ResultText.WithinHospitals}" : "";
-        return $"{ResultText.Capitalize(outcome)}. {summary}.{scope}".TrimStart('.', ' ');
+        return $"{summary}.{outcome}{scope}";
     }
 
     /// <summary>Returns a sentence with the numbers of patients, hospitals and events.</summary>
@@ -122,8 +122,13 @@ internal static class Headline
         var last = curves.Min(curve => curve.Points.TakeWhile(point => HasEnoughAtRisk(curve, point)).Count()) - 1;
         if (last < 0)
             return test;
-        var percentages =
-            curves.Select(curve => $"{ResultText.Percent(curve.Points[last].Share)} ({result.NameParts(curve.Name)})");
+        var percentages = curves.Select((curve, index) =>
+        {
+            var point = curve.Points[last];
+            var share = ResultText.WithInterval(point.Share, new(point.Low, point.High), ResultText.Percent,
+                index == 0 ? ResultText.NamedInterval : ResultText.PlainInterval);
+            return curves.Count > 1 ? $"{share} for “{result.NameParts(curve.Name)}”" : share;
+        });
         var time = result.NameTime(ResultText.Significant(curves[0].Points[last].Time, 6));
         var measure = curves[0].IsSurvival ? "Survival" : "Cumulative incidence";
         var sentence = $"{measure} at {time}: {string.Join(" vs ", percentages)}";

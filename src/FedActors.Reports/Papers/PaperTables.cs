@@ -265,7 +265,8 @@ public static class PaperTables
             result, MedianRow.Table, "Median time to event", ["Group", $"{Figures.GetTimeLabel(result)} (95% CI)"],
             row => [result.NameParts(row.Group), FormatMedian(row)]);
         var isReached = MedianRow.Table.Read(result).Any(row => !double.IsNaN(row.Lower));
-        var note = "A dash means that the time was not reached or the group is too small.";
+        var note = "“Not reached” means that the curve, or that end of its interval, stays above one half for as "
+            + "long as it can be estimated. A dash marks a group without a median, or one that is too small.";
         return isReached ? table! with { Note = note } : null;
 
         static string FormatMedian(MedianRow row) => double.IsNaN(row.Median) && double.IsNaN(row.Lower)
@@ -273,7 +274,7 @@ public static class PaperTables
             : $"{FormatTime(row.Median)} ({FormatTime(row.Lower)} to {FormatTime(row.Upper)})";
 
         static string FormatTime(double time) =>
-            double.IsNaN(time) ? ResultText.Dash : ResultText.Significant(time, digits: 4);
+            double.IsNaN(time) ? "not reached" : ResultText.Significant(time, digits: 4);
     }
 
     private static TextTable? CreateBaselineTable(JobResult result) => CreateTable(

@@ -4,7 +4,14 @@ namespace FedActors.Reports.Plots;
 
 /// <summary>A figure of a result. The report shows it, and a file holds it alone.</summary>
 /// <param name="Name">Names its file.</param>
-public abstract record Figure(string Name, string Caption);
+public abstract record Figure(string Name, string Caption)
+{
+    /// <summary>At this width, the text is still legible on a phone.</summary>
+    public const int CompactWidth = 390;
+
+    /// <summary>Whether it has the layout for a phone, with its names and numbers on lines of their own.</summary>
+    public bool IsCompact { get; init; }
+}
 
 /// <summary>Lines and dots between two axes.</summary>
 public sealed record Chart(string Name, string Caption, Axis X, Axis Y, Line[] Lines) : Figure(Name, Caption)

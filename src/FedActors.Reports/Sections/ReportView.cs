@@ -3,6 +3,7 @@ using FedActors.Core.Results;
 using FedActors.Learning.Models;
 using FedActors.Learning.Rounds;
 using FedActors.Reports.Comparisons;
+using FedActors.Statistics.Evaluation;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Reports.Sections;
@@ -30,12 +31,17 @@ public sealed record ReportView(JobResult Result, DataDescription DataDescriptio
     /// <summary>Whether there is anything for the <see cref="PatientDataPage"/>.</summary>
     public bool HasPatientData => HasImages || !DataNotes.IsEmpty;
 
+    internal bool HasGlossary => Model is not null || Result.Metrics is not null;
+
     internal bool HasImages =>
         Comparison is { Images.IsEmpty: false } or { Pictures.IsEmpty: false } or { Overlays.IsEmpty: false };
 
     /// <summary>The access level that a real study of this simulated job would need, in a sentence; otherwise null.
     /// </summary>
     public string? Access { get; init; }
+
+    /// <summary>The page without its glossary, which explains only the terms in here.</summary>
+    internal string Text { get; init; } = "";
 
     /// <summary>Null unless a simulation has trained the model.</summary>
     public ComparisonView? Comparison { get; init; }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using FedActors.Core.Dictionaries;
 using FedActors.Protocol.Studies;
 using FedActors.Reports.Wording;
 using FedActors.Tables.Designs;
@@ -19,24 +20,28 @@ public sealed class HospitalsTable
     private HospitalsTable(PatientRecords[] groups) => _groups = groups;
 
     /// <summary>Describes the records that train or test the model. With many hospitals, only all together.</summary>
-    /// <param name="target">The label of the target column; empty to use the column's name.</param>
-    public static TextTable Create(Cohort cohort, ModelDesign design, string target)
+    /// <param name="dictionary">Gives the labels, and the order of a category's values.</param>
+    /// <param name="target">Stands for the target column if that has no label; empty to use its name.</param>
+    public static TextTable Create(Cohort cohort, ModelDesign design, DataDictionary dictionary, string target)
     {
         var groups = ListGroups(cohort, design);
         var table = new HospitalsTable([.. groups.Select(group => cohort.Pool(group.Parts))]);
         var kind = design.Target.Kind == OutcomeKind.Class ? ColumnType.Category : ColumnType.Number;
         foreach (var column in design.Target.Columns)
         {
-            var hasLabel = column == design.Target.Name && target.Length > 0;
-            table.AddColumnRows(new DeclaredColumn(column, kind), hasLabel ? target : column);
+            var name = column == design.Target.Name && target.Length > 0 ? target : column;
+            table.AddColumnRows(Declare(new DeclaredColumn(column, kind)) with { Type = kind }, name);
         }
         foreach (var input in design.Columns.Take(MaxInputs))
-            table.AddColumnRows(input, input.Name);
+            table.AddColumnRows(Declare(input) with { Type = input.Type }, input.Name);
         var note = $"Only a simulation produces this table, and its counts are exact. {TableOneRows.Legend}";
         if (design.Columns.Length > MaxInputs)
             note += $" Columns that are not in this table: {ResultText.Count(design.Columns.Length - MaxInputs)}.";
         var headers = groups.Zip(table._groups, (group, records) => table._rows.NameGroup(group.Name, records.Count));
-        return table._rows.ToTable("hospitals-patients", "Table 1, by hospital", headers) with { Note = note };
+        var title = groups.Count > 1 ? "By hospital" : "All hospitals together";
+        return table._rows.ToTable("hospitals-patients", title, headers) with { Note = note };
+
+        DeclaredColumn Declare(DeclaredColumn column) => dictionary.Find(column.Name) ?? column;
     }
 
     private static List<Group> ListGroups(Cohort cohort, ModelDesign design)
@@ -47,18 +52,19 @@ public sealed class HospitalsTable
                     hospital.Test.KeepUsable(design)]))
             .Append(new Group("test only", [cohort.UnassignedRecords.KeepUsable(design)]))
             .Where(group => group.Parts.Any(records => records.Rows.Length > 0)).ToList();
-        var allPatients = new Group("all", [.. hospitals.SelectMany(group => group.Parts)]);
+        var allPatients = new Group("All patients", [.. hospitals.SelectMany(group => group.Parts)]);
         return hospitals.Count <= MaxHospitals + 1 ? [allPatients, .. hospitals] : [allPatients];
     }
 
-    private void AddColumnRows(DeclaredColumn input, string name)
+    private void AddColumnRows(DeclaredColumn input, string unlabelled)
     {
+        var name = input.Label.Length > 0 ? input.Label : unlabelled;
         var table = _groups[0].Table;
         var column = table.Find(input.Name)!;
         var isCategory = input.Type == ColumnType.Category;
         var nonMissingCounts = Array.ConvertAll(_groups, records => CountPatients(records, HasValue));
         if (isCategory)
-            AddCategory(name, column, nonMissingCounts);
+            AddCategory(name, input, column, nonMissingCounts);
         else if (Enumerable.Range(0, table.Rows).All(row => column.IsMissing(row) || column.Number(row) is 0 or 1))
             _rows.AddPercentages(name, CountProportions(row => ReadNumber(row) == 1, nonMissingCounts));
         else
@@ -74,7 +80,7 @@ public sealed class HospitalsTable
         MeanAndDeviation Summarise(PatientRecords records) => ComputeMeanAndDeviation(records.Rows.Select(ReadNumber));
     }
 
-    private void AddCategory(string name, Column column, int[] nonMissingCounts)
+    private void AddCategory(string name, DeclaredColumn declared, Column column, int[] nonMissingCounts)
     {
         var values = _groups[0].Rows.Where(row => !column.IsMissing(row)).CountBy(ReadValue)
             .OrderByDescending(pair => pair.Value).ThenBy(pair => pair.Key).Select(pair => pair.Key).ToList();
@@ -83,17 +89,18 @@ public sealed class HospitalsTable
         {
             var rarer = values.Last();
             _rows.AddPercentages(
-                $"{name}: {Name(rarer)}", CountProportions(row => ReadValue(row) == rarer, nonMissingCounts));
+                $"{name}: {Label(rarer)}", CountProportions(row => ReadValue(row) == rarer, nonMissingCounts));
             return;
         }
         _rows.AddCategory(name);
         // Do not collapse a single remaining value into "others", because that saves no row.
         var shown = values.Count <= MaxValues + 1 ? values : values[..MaxValues];
-        // Grades and stages have an order.
-        var ordered = shown.OrderBy(value => Column.ParseNumber(Name(value)))
+        // Grades and stages have an order, also without a dictionary.
+        var ordered = shown.OrderBy(value => declared.IsOrderGuessed ? 0 : declared.Values.IndexOf(Name(value)))
+            .ThenBy(value => Column.ParseNumber(Name(value)))
             .ThenBy(Name, StringComparer.OrdinalIgnoreCase);
         foreach (var value in ordered)
-            _rows.AddValue(Name(value), CountProportions(row => ReadValue(row) == value, nonMissingCounts));
+            _rows.AddValue(Label(value), CountProportions(row => ReadValue(row) == value, nonMissingCounts));
         if (shown.Count < values.Count)
             _rows.AddValue(
                 $"{ResultText.Count(values.Count - shown.Count)} others", CountProportions(IsOther, nonMissingCounts));
@@ -101,6 +108,9 @@ public sealed class HospitalsTable
         bool IsOther(int row) => !column.IsMissing(row) && !shown.Contains(ReadValue(row));
 
         double ReadValue(int row) => column.IsText ? column.Code(row) : column.Number(row);
+
+        string Label(double value) =>
+            declared.Labels.ElementAtOrDefault(declared.Values.IndexOf(Name(value))) ?? Name(value);
 
         string Name(double value) =>
             column.IsText ? column.DistinctValues[(int)value] : value.ToString(CultureInfo.InvariantCulture);

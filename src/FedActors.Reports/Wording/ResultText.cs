@@ -22,6 +22,10 @@ public static class ResultText
 
     public const string Dash = "–";
 
+    /// <summary>Cuts the middle out of a longer name. Its end tells its levels and basis functions apart.</summary>
+    public static string Abbreviate(string name, int letters) =>
+        name.Length <= letters ? name : $"{name[..(letters / 2 - 2)]}…{name[^(letters / 2)..]}";
+
     /// <summary>The used patients of a result, as a phrase.</summary>
     public static string DescribePatients(JobResult result) => result.Patients switch
     {

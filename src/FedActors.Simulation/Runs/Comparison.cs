@@ -256,7 +256,8 @@ internal sealed class Comparison : IDisposable
             summary, [.. _roundLog.Lines], [.. _job.Data.Hospitals.Select(CountPatients)], FormatCommandLine())
         {
             Pictures = testPredictions.Pictures,
-            PatientsByHospital = HospitalsTable.Create(_job.Cohort, model.Design, plural),
+            PatientsByHospital =
+                HospitalsTable.Create(_job.Cohort, model.Design, new(_job.Run.Context.Dictionary), plural),
         };
         if (testPredictions.All.Truth.Rows == 0)
             return view;

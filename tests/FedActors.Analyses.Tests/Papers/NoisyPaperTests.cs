@@ -46,7 +46,7 @@ public sealed class NoisyPaperTests
 
         Assert.That(result.Effects!.Value[^1], Has.Property("Low").Null.And.Property("High").Null);
         Assert.That(result.Terms.Select(term => term.Estimate), Is.All.Null);
-        Assert.That(PageRenderer.Render(result), Does.Contain("0 to ∞").And.Contain("is unbounded"));
+        Assert.That(PageText.Read(PageRenderer.Render(result)), Does.Contain("0 to ∞").And.Contain("is unbounded"));
     }
 
     // Each case compares 50 draws of the noise with the exact figures of the same patients.
