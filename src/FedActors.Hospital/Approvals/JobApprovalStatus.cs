@@ -6,9 +6,9 @@ using FedActors.Protocol.Studies;
 namespace FedActors.Hospital.Approvals;
 
 /// <summary>
-/// A job's status within an approved study. The job must fit two versions of the study: the one in force, because that
-/// is all the officer has approved, and the newest, because removals take effect immediately. The version that the job
-/// refers to determines only its hospitals, so nothing is gained by referring to an old one.
+/// A job's status within an approved study. The job must fit the version in force, because that is all the officer has
+/// approved. An amendment that is not approved can only remove the job's author. The version that the job refers to
+/// determines only its hospitals, so nothing is gained by referring to an old one.
 /// </summary>
 /// <param name="roster">Null if the members are unknown. Then no other hospital's renewal counts.</param>
 public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobEntry entry, Roster? roster)
@@ -16,7 +16,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
     private readonly StudyJob _job = study.Read(entry, reader);
 
     /// <summary>Whether the job runs as a planned one.</summary>
-    public bool IsPlanned => IsPlannedIn(study.Signed) && IsPlannedIn(study.Newest);
+    public bool IsPlanned => IsPlannedIn(study.Signed);
 
     /// <summary>Whether the officer has seen the job: in the study's plan, or on its own.</summary>
     public bool IsReviewedByOfficer =>
@@ -50,7 +50,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
     private SignedStudy Version => study.FindVersion(entry.Signed.Study)!;
 
     /// <summary>Why no officer can approve the job; null if one could.</summary>
-    public Fault? FindExcess() => FindExcess(study.Newest, isApproved: false) ?? FindExcess(study.Signed);
+    public Fault? FindExcess() => CheckAuthor(study.Newest.Plan) ?? FindExcess(study.Signed);
 
     /// <summary>Why the job needs a decision, in sentences; null if it needs none.</summary>
     public string? ExplainRequiredDecision()
@@ -60,7 +60,7 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         if (NeedsMoreAccess())
             return "With this hospital's version of FedActors, the job needs a higher access level than the data "
                 + "officer has approved, so it needs a decision.";
-        return entry.Begun is null ? FindRefusal(study.Newest) ?? FindRefusal(study.Signed) : null;
+        return entry.Begun is null ? FindRefusal(study.Signed) : null;
     }
 
     /// <summary>
@@ -84,21 +84,22 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
 
     /// <summary>Whether the study can pay for the job. The planned jobs keep their share, whether they have run or not.
     /// </summary>
-    public bool FitsBudget() =>
-        entry.Begun is not null || !_job.HasNoise || (FitsBudgetOf(study.Signed) && FitsBudgetOf(study.Newest));
+    public bool FitsBudget() => entry.Begun is not null || !_job.HasNoise || FitsBudgetOf(study.Signed);
+
+    private Fault? CheckAuthor(StudyPlan plan) => plan.People.Contains(entry.Signed.Author)
+        ? null
+        : new Fault(JobFaults.NotInStudy, $"Version {plan.Version} of the study does not list {entry.Signed.Author}.",
+            "", "Ask one of the study's researchers.");
 
     // A job that has begun keeps its hospitals when an amendment adds one.
-    private Fault? FindExcess(SignedStudy version, bool isApproved = true)
+    private Fault? FindExcess(SignedStudy version)
     {
         var plan = version.Plan;
-        if (!plan.People.Contains(entry.Signed.Author))
-            return new Fault(
-                JobFaults.NotInStudy, $"Version {plan.Version} of the study does not list {entry.Signed.Author}.",
-                "", "Ask one of the study's researchers.");
+        if (CheckAuthor(plan) is { } unlisted)
+            return unlisted;
         var hospitals = Version.Plan.Hospitals;
-        var needsAll = isApproved && entry.Begun is null;
         var hasRemovedHospital = hospitals.Except(plan.Hospitals).Any();
-        if (hasRemovedHospital || (needsAll && hospitals.Length < plan.Hospitals.Length))
+        if (hasRemovedHospital || (entry.Begun is null && hospitals.Length < plan.Hospitals.Length))
             return new Fault(JobFaults.JobBeyondStudy,
                 $"Version {plan.Version} of the study lists different hospitals from the job, so the job needs a new "
                     + "name.", "",

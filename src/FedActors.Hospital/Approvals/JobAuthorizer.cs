@@ -4,6 +4,7 @@ using FedActors.Hospital.Faults;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 using static FedActors.Protocol.Messages.StudyProtocol;
 
 namespace FedActors.Hospital.Approvals;
@@ -107,7 +108,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             ? answer with
             {
                 Verdict = Verdict.Refused,
-                Reason = $"The data officer has refused the amendment. {approvedVersionNote} {reason}",
+                Reason = $"The data officer has refused the amendment. {approvedVersionNote} "
+                    + Sentence.Complete(reason),
                 Number = StudyFaults.ApprovalRefused,
             }
             : answer with
@@ -134,7 +136,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         if (verdict is Verdict.Approved or Verdict.Pending && CheckAccess(study, study.Signed) is { } accessFault)
             return new RequestVerdict(
                 hash, Verdict.Refused, $"{accessFault.What} {accessFault.Fix}", accessFault.Number);
-        var reason = (study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason;
+        var reason = Sentence.Complete((study.Decisions.LastOrDefault() as StudyEvent.StudyRefused)?.Reason);
         return verdict switch
         {
             Verdict.Approved when study.ListNewKeys(site.Roster) is [_, ..] keys =>
@@ -164,8 +166,11 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         if (EvaluateStudy(study) is { Verdict: not Verdict.Approved } unapproved)
             return unapproved with { Request = job.Hash };
         if (job.Decision is { IsApproved: false } refusal)
-            return CreateRefusedVerdict(
-                job, StudyFaults.ApprovalRefused, $"The data officer has refused this job. {refusal.Reason}");
+        {
+            var decision = job.Held is null ? "refused this job" : "withheld the result";
+            return CreateRefusedVerdict(job, StudyFaults.ApprovalRefused,
+                $"The data officer has {decision}. {Sentence.Complete(refusal.Reason)}");
+        }
         if (study.IsOutdated(job))
             return CreateRefusedVerdict(
                 job, StudyFaults.JobRunsOnce, "The job started with patients that the hospital has since replaced. Run "
@@ -273,18 +278,18 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
             return CreatePendingVerdict(job, JobFaults.ApprovalPending,
                 $"The job will wait until the data officer has approved version {study.Newest.Plan.Version} of "
                     + "the study.");
+        var refusal = study.RefusedAmendment is { } refused
+            ? $" The data officer has refused version {refused.Version}. {Sentence.Complete(refused.Reason)}"
+            : "";
         if (excess is not null)
-            return CreateRefusedVerdict(job, excess.Number, $"{excess.What} {study.RefusedAmendment?.Reason}");
+            return CreateRefusedVerdict(job, excess.Number, excess.What + refusal);
         if (!fitsBudget && status.IsPlanned && ReadJob(job).NewerRevision is not null)
             return CreatePendingVerdict(job, JobFaults.StudyBudgetSpent,
                 $"With this hospital's version of FedActors, the study would exceed its budget of {study.Plan.Budget}. "
                     + "The job waits for an amendment.");
         if (!fitsBudget)
             return CreateRefusedVerdict(job, JobFaults.StudyBudgetSpent,
-                $"With its planned and earlier jobs, the study would exceed its budget of {study.Newest.Plan.Budget}.");
-        var refusal = study.RefusedAmendment is { } refused
-            ? $" The data officer has refused version {refused.Version}. {refused.Reason}"
-            : "";
+                $"With its planned and earlier jobs, the study would exceed its budget of {study.Plan.Budget}.");
         return CreatePendingVerdict(job, JobFaults.ApprovalPending, objection + refusal);
     }
 

@@ -35,6 +35,10 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     /// version that voids the last decision, are among them.</summary>
     public ImmutableList<StudyEvent> Decisions { get; init; } = [];
 
+    /// <summary>Every version, decision and held result of the study and its jobs, and each restore that has voided an
+    /// approval, oldest first. It only grows, so its length names what an officer has seen.</summary>
+    public ImmutableList<StudyEvent> History { get; init; } = [];
+
     /// <summary>In the order of their arrival.</summary>
     public ImmutableList<JobEntry> Jobs { get; init; } = [];
 
@@ -210,7 +214,7 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
 
     /// <summary>The exploratory jobs that could still begin without a decision.</summary>
     public int CountJobsLeft() => Approval is { StopsExploring: false } && !IsRestored
-        ? Math.Max(0, Math.Min(Plan.Explore.Jobs, Newest.Plan.Explore.Jobs) - CountExplored())
+        ? Math.Max(0, Plan.Explore.Jobs - CountExplored())
         : 0;
 
     /// <summary>Whether the job has read patients that the hospital has since replaced.</summary>
@@ -272,7 +276,9 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
             IsInBackup = restore.FinishedJobs.Contains(job.Name),
         });
         var decisions = Approval is null ? Decisions : Decisions.Add(restore);
-        return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions }).UpdateVersionInForce();
+        var history = Approval is null ? History : History.Add(restore);
+        return (this with { IsRestored = true, Jobs = jobs, Decisions = decisions, History = history })
+            .UpdateVersionInForce();
     }
 
     private static DateOnly ToDay(DateTimeOffset time) => DateOnly.FromDateTime(time.UtcDateTime);

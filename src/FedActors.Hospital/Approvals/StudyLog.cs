@@ -126,7 +126,7 @@ public sealed record StudyLog
     /// <exception cref="InvalidOperationException">The study log cannot follow this event.</exception>
     public StudyLog Apply(StudyEvent @event)
     {
-        var next = ApplyStudyEvent(@event);
+        var next = ApplyStudyEvent(@event).AddToHistory(@event);
         return DecisionLogEntry.Find(@event, this) is { Officer.Length: > 0 }
             ? next with { Decisions = Decisions + 1 }
             : next;
@@ -186,6 +186,22 @@ public sealed record StudyLog
                 studyLog.WithStudy(study.Restore(e))),
         _ => throw new InvalidOperationException($"The study log cannot follow a {@event.GetType().Name}."),
     };
+
+    private StudyLog AddToHistory(StudyEvent @event)
+    {
+        var study = @event switch
+        {
+            StudyEvent.StudyReceived e => FindStudy(e.Study.Plan.Name),
+            StudyEvent.StudyApproved e => FindStudy(e.Study),
+            StudyEvent.StudyRefused e => FindStudy(e.Study),
+            StudyEvent.AmendmentRefused e => FindStudy(e.Study),
+            StudyEvent.JobDecided e => GetStudy(FindJob(e.Job)!),
+            StudyEvent.ResultHeld e => GetStudy(FindJob(e.Job)!),
+            StudyEvent.ResultAccepted e => GetStudy(FindJob(e.Job)!),
+            _ => null,
+        };
+        return study is null ? this : WithStudy(study with { History = study.History.Add(@event) });
+    }
 
     private long? GetRecordToReconcile(StudyEvent.ScopeRecorded recorded) =>
         recorded.Scope == Scope?.Scope ? Restore!.LedgerRecord : null;

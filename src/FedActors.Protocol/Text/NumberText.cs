@@ -21,7 +21,11 @@ public static class NumberText
 
     /// <summary>A count with its noun, such as "1 round" or "2,000 rounds".</summary>
     /// <param name="noun">A noun in the singular whose plural ends in "s".</param>
-    public static string Plural(long count, string noun) => Invariant($"{count:#,0} {noun}{(count == 1 ? "" : "s")}");
+    public static string Plural(long count, string noun) => Plural(count, noun, $"{noun}s");
+
+    /// <summary>As <see cref="Plural(long, string)"/>, for a noun with an irregular plural.</summary>
+    public static string Plural(long count, string one, string many) =>
+        Invariant($"{count:#,0} {(count == 1 ? one : many)}");
 
     /// <summary>The nearest number with this many significant digits.</summary>
     public static double Round(double value, int digits) =>

@@ -448,7 +448,7 @@ public sealed class ApprovalTests : IDisposable
         Approve();
         Assert.That(Ask(second).Verdict, Is.EqualTo(Verdict.Approved));
 
-        Amend(plan => plan with { UnplannedJobs = 1, Purpose = "This change waits for the officer." });
+        Amend(plan => plan with { UnplannedJobs = 1 });
         Assert.That(Ask(second).Verdict, Is.EqualTo(Verdict.Pending));
     }
 
@@ -629,6 +629,38 @@ public sealed class ApprovalTests : IDisposable
         Assert.That(Ask(Submit("planned", Describe)).Verdict, Is.EqualTo(Verdict.Approved));
         Approve();
         Assert.That(Judge.Evaluate(added).Verdict, Is.EqualTo(Verdict.Approved));
+    }
+
+    [Test]
+    public void An_unapproved_amendment_changes_no_answer_about_a_job(
+        [Values("minimum-count", "columns", "jobs", "budget", "allowances", "hospitals")] string change,
+        [Values] bool isRefused)
+    {
+        Draft(plan => plan with { Explore = new(["describe"], 1), UnplannedJobs = 1 });
+        Approve();
+        Digest[] jobs =
+        [
+            Submit("planned", Describe), Submit("noisy", Cheap), Submit("explores", $"{Describe}, where = \"x > 1\""),
+            Submit(Regress("formula = \"x ~ y\"")),
+        ];
+        var before = jobs.Select(job => Ask(job).Verdict).ToList();
+
+        Assert.That(Amend(plan => Change(plan with { Purpose = "Another purpose." })), Is.Null);
+        if (isRefused)
+            _studyLog.Add(new StudyEvent.AmendmentRefused(_clock.GetUtcNow(), "trial", 2, "officer", "No."));
+
+        Assert.That(before, Is.EqualTo([Verdict.Approved, Verdict.Approved, Verdict.Approved, Verdict.Pending]));
+        Assert.That(jobs.Select(job => Ask(job).Verdict), Is.EqualTo(before));
+
+        StudyPlan Change(StudyPlan plan) => change switch
+        {
+            "minimum-count" => plan with { MinimumCount = plan.MinimumCount + 5, Jobs = [] },
+            "columns" => plan with { Columns = ["x"], Jobs = [] },
+            "jobs" => plan with { Jobs = [] },
+            "budget" => plan with { Budget = new PrivacyBudget(0.01, 1e-9) },
+            "allowances" => plan with { Explore = new([], 0), UnplannedJobs = 0 },
+            _ => plan with { Hospitals = Hospitals.RemoveAt(3), Jobs = [] },
+        };
     }
 
     [Test]
