@@ -99,7 +99,10 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         {
             WriteFile(draft.Part, snapshot.Write);
             draft.Hash = HashFile(draft.Part);
-            WriteFile(GetPath(draft.Hash, "marks"), snapshot.Fingerprints!.Write);
+            // Two approvals can write the same snapshot at once.
+            var marks = Path.ChangeExtension(draft.Part, "marks.part");
+            WriteFile(marks, snapshot.Fingerprints!.Write);
+            File.Move(marks, GetPath(draft.Hash, "marks"), overwrite: true);
             return draft;
         }
         catch

@@ -49,9 +49,9 @@ public sealed class JobProgressTests
         Is.EqualTo("analysing, aggregation 4, 2 of 2 hospitals"));
 
     [Test]
-    public void The_spent_epsilon_is_rounded_up() => Assert.That(
+    public void A_job_has_the_one_epsilon_of_its_report() => Assert.That(
         $"{new JobProgressTracker().Add(Record(1) with { SpentEpsilon = 1.2001, TotalEpsilon = 3 })}",
-        Does.EndWith("epsilon 1.21 of 3"));
+        Does.EndWith("epsilon 3"));
 
     [Test]
     public void The_line_fits_80_columns([Values(20, 500, 1_000_000)] int rounds, [Values(5, 60)] int nameLength)
@@ -138,7 +138,7 @@ public sealed class JobProgressTests
 
         Assert.That($"{JobProgressTracker.Summarize(job, grid, [])}", Is.EqualTo("training round 3, 2 of 3 hospitals"));
         Assert.That($"{JobProgressTracker.Summarize(job, grid, [record])}",
-            Is.EqualTo("training round 3 of 20, 2 of 3 hospitals, epsilon 1+ of 3, 34 s left"));
+            Is.EqualTo("training round 3 of 20, 2 of 3 hospitals, epsilon 3, 34 s left"));
     }
 
     private static RoundFigure Figure(string key, double value) => new(key, 1, "AUROC", value, "{}");

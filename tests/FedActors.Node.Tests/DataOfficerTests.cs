@@ -22,38 +22,8 @@ using Microsoft.Extensions.Time.Testing;
 namespace FedActors.Node.Tests;
 
 /// <summary>An officer's decisions, and the snapshots that they take and delete. The node is stopped.</summary>
-[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class DataOfficerTests : IDisposable
+public sealed class DataOfficerTests : OfficerFixture
 {
-    private static readonly Signature Unchecked = new(new byte[Signature.Size]);
-
-    private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-").FullName;
-    private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
-
-    public DataOfficerTests()
-    {
-        File.WriteAllText(In("node.conf"), $$"""
-            node {
-              role = hospital, data = state
-              hospital {
-                maximum-access = trusted, opted-out = opted-out.txt
-                datasets.ward { query = "FROM 'ward.csv'", {{SmallFederation.Dictionary}} }
-              }
-            }
-            """);
-        File.WriteAllText(In("opted-out.txt"), "");
-        WritePatients(100);
-        Receive("trial");
-    }
-
-    private HospitalNode Node => HospitalNode.Read(In("node.conf"));
-
-    private DataOfficer Officer => new(Node, "Dr. Ode", _clock);
-
-    private string[] Snapshots => Directory.GetFiles(In("state/snapshots"), "*.rows");
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Test]
     public void A_snapshot_leaves_out_the_patients_who_have_opted_out()
     {
@@ -171,10 +141,11 @@ public sealed class DataOfficerTests : IDisposable
             .And.Not.Contain("Nothing needs your attention"));
 
         ApproveVersion("trial", 2);
-        Assert.That(await ReadInboxAsync(), Does.Contain("Nothing needs your attention").And.Not.Contain("Exploratory"));
+        Assert.That(await ReadInboxAsync(),
+            Does.Contain("Nothing needs your attention").And.Not.Contain("Exploratory"));
 
         Task<string> ReadInboxAsync() => RenderAsync<InboxPage>(
-            "View", new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, OldCopy: null));
+            "View", new InboxPage.Model(Officer.ListStudies(), [], _ => false, _ => false, null, []));
     }
 
     [TestCase(100, 1)]
@@ -270,7 +241,7 @@ public sealed class DataOfficerTests : IDisposable
             BeginJob("trial");
         File.WriteAllText(In("opted-out.txt"), "p3\n");
 
-        var isApplied = new DataOfficer(Node, officer: "", _clock).OptOuts.TryApply("trial");
+        var isApplied = new DataOfficer(Node, officer: "", Clock).OptOuts.TryApply("trial");
 
         var review = Officer.Review("trial");
         Assert.That(isApplied, Is.EqualTo(!hasBegun));
@@ -347,7 +318,7 @@ public sealed class DataOfficerTests : IDisposable
             MadeUpStudy.Wrap(Compile("trial", "job", ""), first.Signed.Hash, "rita") with { Signature = Unchecked };
         Add(new StudyEvent.JobReceived(Now, "trial.job", job));
         Add(new StudyEvent.JobBegun(Now, "trial.job", default, first.Approval!.Snapshot));
-        Officer.Decisions.Refuse("trial", "It is over.");
+        Officer.Decisions.Withdraw("trial", "It is over.");
         WritePatients(patients);
         Receive("second");
 
@@ -376,7 +347,8 @@ public sealed class DataOfficerTests : IDisposable
         var second = Officer.Decisions.Renew("trial").Study.Approval!.Snapshot;
         Assert.That(Snapshots.Select(Path.GetFileNameWithoutExtension), Is.EqualTo([$"{second}"]));
 
-        Assert.That(Officer.Decisions.Refuse("trial", "The vote has expired."), Is.EqualTo(Verdict.Withdrawn));
+        Assert.That(Officer.Decisions.Withdraw("trial", "The vote has expired.").Verdict,
+            Is.EqualTo(Verdict.Withdrawn));
         Assert.That(Snapshots, Is.Empty);
         Assert.That(Fedactors.RunHere("releases", "list", "--config", In("node.conf"), "--json").Output,
             Does.Contain($"{first}").And.Contain($"{second}").And.Contain("Dr. Ode"));
@@ -388,7 +360,7 @@ public sealed class DataOfficerTests : IDisposable
         Officer.Decisions.Approve("trial");
         HearHub(Now);
 
-        _clock.Advance(TimeSpan.FromDays(365));
+        Clock.Advance(TimeSpan.FromDays(365));
         Officer.Retention.DeleteUnusedSnapshots();
 
         Assert.That(FindRefusal(() => Officer.Decisions.Approve("trial")), Is.EqualTo(StudyFaults.StudyEnded));
@@ -401,16 +373,16 @@ public sealed class DataOfficerTests : IDisposable
 
     [TestCase(false, 0)]
     [TestCase(true, 1)]
-    public void After_30_days_of_running_time_in_several_starts_only_a_wrong_clock_keeps_the_snapshot(
+    public void After_30_days_of_running_time_in_several_starts_only_a_wrongClock_keeps_the_snapshot(
         bool isWrong, int kept)
     {
         Officer.Decisions.Approve("trial");
-        _clock.Advance(TimeSpan.FromDays(365));
+        Clock.Advance(TimeSpan.FromDays(365));
         if (isWrong)
             HearHub(Now.AddDays(-365));
 
         RunNode(days: 29);
-        _clock.Advance(TimeSpan.FromDays(100));
+        Clock.Advance(TimeSpan.FromDays(100));
         RunNode(days: 0);
         Assert.That(Snapshots, Has.Length.EqualTo(1));
         RunNode(days: 1);
@@ -428,7 +400,7 @@ public sealed class DataOfficerTests : IDisposable
         int days, string today, bool hubDiffers, string? refusal)
     {
         Officer.Decisions.Approve("trial");
-        _clock.Advance(TimeSpan.FromDays(days));
+        Clock.Advance(TimeSpan.FromDays(days));
         if (hubDiffers)
             HearHub(Now.AddDays(-40));
 
@@ -454,7 +426,7 @@ public sealed class DataOfficerTests : IDisposable
     public void A_missing_or_damaged_decision_is_never_skipped([Values] bool isMissing)
     {
         Officer.Decisions.Approve("trial");
-        Officer.Decisions.Refuse("trial", "The vote has expired.");
+        Officer.Decisions.Withdraw("trial", "The vote has expired.");
         var book = In("state/studies/book.jsonl");
         var lines = File.ReadAllLines(book);
 
@@ -593,7 +565,7 @@ public sealed class DataOfficerTests : IDisposable
         var file = JobFile.FromText(CountsAbove.WriteJob("new"), "job.conf", [], later);
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Compiled] });
         Officer.Decisions.Approve("second");
-        var upgraded = new DataOfficer(Node with { Analyses = later }, "Dr. Ode", _clock);
+        var upgraded = new DataOfficer(Node with { Analyses = later }, "Dr. Ode", Clock);
 
         var review = upgraded.Decisions.Renew("second");
 
@@ -635,7 +607,7 @@ public sealed class DataOfficerTests : IDisposable
         Assert.That(refusal.Faults[0].Number, Is.EqualTo(StudyFaults.OnlyNodeCanRead));
         Assert.That(Officer.ListStudies()[^1].HasApproval, Is.False);
         Assert.That(atNode.Review("second").Level, Is.EqualTo(AccessLevel.Trusted));
-        Assert.That(Officer.Decisions.Refuse("second", "No."), Is.EqualTo(Verdict.Refused));
+        Assert.That(Officer.Decisions.Refuse("second", "No.").Verdict, Is.EqualTo(Verdict.Refused));
     }
 
     [TestCase("plan")]
@@ -680,7 +652,7 @@ public sealed class DataOfficerTests : IDisposable
         Receive("second", plan => plan with { Jobs = [JobSubmission.Prepare(file, plan).Compiled] });
         var study = new StudyLogFile(Node.Data).Read().FindStudy("second")!;
         new CustomAnalysisFolder(Node.Data).Rewrite(analyses, study.ListAllJobs());
-        return new DataOfficer(Node with { Analyses = analyses }, "Dr. Ode", _clock);
+        return new DataOfficer(Node with { Analyses = analyses }, "Dr. Ode", Clock);
     }
 
     private string ShowJob(string study, string keys)
@@ -689,67 +661,19 @@ public sealed class DataOfficerTests : IDisposable
         return $"{ApprovalPage.Create(Officer.Review(study))}";
     }
 
-    private static CompiledJob Compile(string study, string job, string keys) =>
-        JobFile.FromText(SmallFederation.JobText(job, keys), "job.conf", []).Compile().WithStudy(study);
-
-    private DateTimeOffset Now => _clock.GetUtcNow();
-
-    private static FaultNumber? FindRefusal(Action decide)
-    {
-        try
-        {
-            decide();
-            return null;
-        }
-        catch (FaultException e)
-        {
-            return e.Faults[0].Number;
-        }
-    }
-
-    private StudyReview ApproveVersion(string name, int version) =>
-        new DataOfficer(Node, "Dr. Ode", _clock) { SeenVersion = version }.Decisions.Approve(name);
-
-    // The node checks the signature before it writes this event.
-    private void Receive(string name, Func<StudyPlan, StudyPlan>? change = null)
-    {
-        HospitalId[] hospitals = [.. SmallFederation.Hospitals.Select(hospital => new HospitalId(hospital))];
-        var plan = PaperStudy.Plan("ward", [.. hospitals]) with { Name = name, Ends = new DateOnly(2027, 12, 31) };
-        var study = new SignedStudy(
-            default, change?.Invoke(plan) ?? plan, plan.People[0], Unchecked);
-        Add(new StudyEvent.StudyReceived(Now, study, hospitals[0]));
-    }
-
-    private void BeginJob(string name)
-    {
-        var study = new StudyLogFile(Node.Data).Read().FindStudy(name)!;
-        var job = PaperStudy.Wrap(Compile(name, "table", "analysis = describe"), study.Signed, study.Signed.Author);
-        Add(new StudyEvent.JobReceived(Now, $"{name}.table", job with { Signature = Unchecked }));
-        Add(new StudyEvent.JobBegun(Now, $"{name}.table", job.Compiled.Hash, study.Approval!.Snapshot));
-    }
-
-    private void Add(StudyEvent @event) => new StudyLogFile(Node.Data).Write(_ => @event);
-
     private void HearHub(DateTimeOffset time)
     {
-        var watch = new ClockMonitor(Node.Data, _clock);
+        var watch = new ClockMonitor(Node.Data, Clock);
         watch.Compare(time);
         watch.Save();
     }
 
     private void RunNode(int days)
     {
-        var watch = new ClockMonitor(Node.Data, _clock);
+        var watch = new ClockMonitor(Node.Data, Clock);
         watch.Save();
-        _clock.Advance(TimeSpan.FromDays(days));
+        Clock.Advance(TimeSpan.FromDays(days));
         watch.Save();
         Officer.Retention.DeleteUnusedSnapshots();
     }
-
-    // The first patients are the changed ones.
-    private void WritePatients(int count, int changed = 0) => File.WriteAllLines(In("ward.csv"),
-        Enumerable.Range(0, count).Select(i => $"p{i},{(i < changed ? 10 : i % 10)},{(i % 3 == 0 ? "true" : "false")}")
-            .Prepend("patient,x,y"));
-
-    private string In(string name) => Path.Combine(_folder, name);
 }

@@ -137,7 +137,7 @@ public sealed class NewKeyTests : StudyFixture
         Federation.Study.Approve(Federation.WriteHospital("paris"));
         ReplaceKey(Person, "second");
         if (isWithdrawn)
-            Officer("paris").Decisions.Refuse("study", "A test.");
+            Officer("paris").Decisions.Withdraw("study", "A test.");
         else
             Assert.That(Officer("paris").Decisions.Renew("study").Verdict, Is.EqualTo(Verdict.Pending));
         var page = Officer("paris").Review("study");

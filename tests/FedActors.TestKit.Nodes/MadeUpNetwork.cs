@@ -39,6 +39,20 @@ internal sealed class MadeUpNetwork(NetworkDescription network, float drift) : I
     public static string Write(string folder, string outcome, bool isProbe, params string[] terms) =>
         Write(folder, outcome, isProbe, idleWeights: 0, terms);
 
+    /// <summary>Writes a network that reads only this term of a table. It can be proposed, but not run.</summary>
+    public static string WriteForTable(string folder, string term)
+    {
+        var metadata = $$"""
+            {"format":1,"images":[],"mask":null,"terms":["{{term}}"],"outcome":"binary","outputs":1,"trained":["w"],
+             "graphs":{"prediction":{"nodes":[{"op":"mm"}]} } }
+            """;
+        var layout = ModelLayout.Parse(["w 1"], OutcomeKind.Binary, 1) with { Element = ElementType.Float32 };
+        var path = Path.Combine(folder, "table.safetensors");
+        using var file = File.Create(path);
+        Safetensors.Write(file, layout, new byte[sizeof(float)], ("network", metadata));
+        return path;
+    }
+
     /// <summary>The same network with further weights, which no prediction reads.</summary>
     public static string Write(string folder, string outcome, bool isProbe, int idleWeights, params string[] terms)
     {

@@ -42,7 +42,7 @@ public static class OperatorClient
         if (request is OperatorRequest.ListMembers && hub.Person is not null)
             await hub.RefreshMembersAsync(cancellationToken);
         // These commands help to replace an expired file.
-        if (request is not (OperatorRequest.ListMembers or OperatorRequest.PullRequests or OperatorRequest.PushMembers))
+        if (OperatorPalette.Find(request).Group != "members")
             await hub.RequireValidMembersAsync(cancellationToken);
         var knownVersions = ReplyVerifier.GetStudyName(request) is { } study ? hub.StudyStore?.FindStudy(study) : null;
         var tracker = new JobProgressTracker();

@@ -70,13 +70,12 @@ internal sealed class ReplyDecryptor(HubEndpoint hub)
     }
 
     /// <summary>A job's final result, if it was already decrypted for an earlier reply; otherwise null.</summary>
-    public DecryptedResult? FindResult(string job)
-    {
-        if (!_jobs.TryGet(job, out var cached))
-            return null;
-        var result = cached.Decrypted.Result;
-        return result is { Outcome.IsFinal: true } ? result : null;
-    }
+    public DecryptedResult? FindResult(string job) =>
+        FindReleased(job) is { Outcome.IsFinal: true } result ? result : null;
+
+    /// <summary>As <see cref="FindResult"/>, but also the last model of a job that has ended early.</summary>
+    public DecryptedResult? FindReleased(string job) =>
+        _jobs.TryGet(job, out var cached) ? cached.Decrypted.Result : null;
 
     // Null if the reply needs no decrypted value.
     private static string? FindJobName(HubReply reply) => reply switch

@@ -45,6 +45,11 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
         routes.MapGet("/jobs/{job}", ShowJobAsync);
         routes.MapGet("/jobs/{job}/report", ShowReportAsync);
         routes.MapGet("/jobs/{job}/download", DownloadAsync);
+        routes.MapPost("/jobs/{job}/last-model", async (ConsoleRequest request, string job) =>
+        {
+            (await FetchResultAsync(request, job)).RequireResult();
+            return request.RedirectTo($"jobs/{job}", "The hospitals have released the job's last model.");
+        });
         routes.MapPost("/jobs/{job}/pause", (ConsoleRequest request, string job) =>
             SendAndRedirectAsync(request, new PauseJob(job, request.ReadReason()), $"jobs/{job}"));
         routes.MapPost("/jobs/{job}/resume", (ConsoleRequest request, string job) =>
@@ -109,6 +114,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
 
     private async Task<IResult> ShowJobAsync(ConsoleRequest request, string job, int? until)
     {
+        if (until < 1)
+            throw new FaultException(ConsoleRequest.UnknownPage);
         var grid = await user.AskAsync<RoundGrid>(new ShowGrid(until, job), request.CancellationToken);
 
         // Only 'job show' has the reasons that researchers alone can read.
@@ -122,11 +129,10 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
             MayExport = user.Allows<ExportJob>(),
             MayPause = user.Allows<PauseJob>(),
             MayAbort = user.Allows<AbortJob>(),
+            Until = until,
         };
-        if (status.IsDone && model.MayExport)
-            model = model with { Result = await FetchResultAsync(request, status.Name) };
         if (model.MayExport)
-            model = model with { Note = await DescribeResultAsync(request, status) };
+            model = await AddResultAsync(request, model);
         model = model with { Hospitals = await ListHospitalsAsync(request) };
         return request.Show<JobPage>($"Job: {grid.Job}", model);
     }
@@ -134,9 +140,21 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
     private Task<DecryptedResult> FetchResultAsync(ConsoleRequest request, string job) =>
         OperatorClient.FetchResultAsync(user.Hub, job, request.CancellationToken);
 
-    private async Task<string> DescribeResultAsync(ConsoleRequest request, JobStatus job) =>
-        (await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), request.CancellationToken))
-            .FindResultState(job.Name).Describe();
+    // Asking for an unfinished job's model makes the hospitals release it, so only a form does that.
+    private async Task<JobPage.Model> AddResultAsync(ConsoleRequest request, JobPage.Model page)
+    {
+        var job = page.Job;
+        var study = await user.AskAsync<StudyDetails>(new ShowStudy(job.Study), request.CancellationToken);
+        var released = job.IsOver ? user.Hub.Decryptor?.FindReleased(job.Name) : null;
+        var hasModel = job is JobDetails { IsOver: true, IsDone: false, Exact: false, Refused: false, ModelRound: > 0 };
+        var hasLostHospital = study.Hospitals.Any(hospital => hospital.Answer is "withdrawn" or "ended" or "retracted");
+        return page with
+        {
+            Result = released ?? (job.IsDone ? await FetchResultAsync(request, job.Name) : null),
+            OffersLastModel = hasModel && released is null && !hasLostHospital,
+            Note = study.FindResultState(job.Name).Describe(),
+        };
+    }
 
     private async Task<IResult> ShowReportAsync(ConsoleRequest request, string job)
     {
@@ -179,8 +197,8 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
             model = model with
             {
                 IsOperator = true,
-                Applicants = (await user.AskAsync<RequestListing>(new PullRequests(), request.CancellationToken))
-                    .Requests,
+                Applicants = (await user.AskAsync<ApplicantListing>(new ListApplicants(), request.CancellationToken))
+                    .Names,
                 Nodes = (await user.AskAsync<NodeListing>(new ShowCluster(), request.CancellationToken)).Nodes,
             };
         }
@@ -197,7 +215,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
     private async Task<IResult> SendAndRedirectAsync(
         ConsoleRequest request, OperatorRequest change, string redirectPath)
     {
-        await user.AskAsync<HubReply>(change, request.CancellationToken);
-        return request.RedirectTo(redirectPath);
+        var reply = await OperatorClient.RunSingleAsync(user.Hub, change, request.CancellationToken);
+        return request.RedirectTo(redirectPath, reply.Text);
     }
 }

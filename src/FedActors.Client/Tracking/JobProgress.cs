@@ -42,11 +42,8 @@ public sealed record JobProgress
     /// differential privacy.</summary>
     public double? SpentEpsilon { get; internal init; }
 
-    /// <summary>Whether later aggregations have spent more than <see cref="SpentEpsilon"/> shows.</summary>
-    internal bool IsEpsilonOutdated { get; init; }
-
-    /// <summary>The job's privacy budget; null without differential privacy. It includes a reserve for failed attempts,
-    /// so a job usually spends a little less.</summary>
+    /// <summary>The job's epsilon, as its result and the disclosure logs state it; null without differential privacy.
+    /// It includes a reserve for failed attempts, so a job usually spends a little less.</summary>
     public double? TotalEpsilon { get; internal init; }
 
     /// <summary>The name of <see cref="Metric"/>, such as <c>AUROC</c>; null if there is none.</summary>

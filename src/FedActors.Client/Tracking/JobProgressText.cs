@@ -59,12 +59,9 @@ public static class JobProgressText
         _ => $"{progress.Hospitals.Count}",
     };
 
-    // A privacy loss is always rounded up, and a plus sign marks a figure that lags behind.
+    // The guarantee of the whole job, which its report states too. The amount spent so far would be a second epsilon.
     internal static string? FormatEpsilon(JobProgress progress) =>
-        progress is { SpentEpsilon: { } spent, TotalEpsilon: { } total }
-            ? $"{NumberText.RoundUp(spent, 3)}{(progress.IsEpsilonOutdated ? "+" : "")} "
-                + $"of {NumberText.RoundUp(total, 3)}"
-            : null;
+        progress.TotalEpsilon is { } total ? NumberText.RoundUp(total, 4) : null;
 
     internal static string FormatValue(double value) =>
         Math.Abs(value) is >= 0.01 and < 10 ? Invariant($"{value:0.000}") : NumberText.Of(value, 4);

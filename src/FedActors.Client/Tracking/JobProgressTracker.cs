@@ -59,7 +59,7 @@ public sealed class JobProgressTracker
         {
             Phase = job.Rounds is 0 or null && tracker._newest is null ? Analysing : progress.Phase,
             TotalHospitals = grid.Hospitals.Length,
-            TimeLeft = job.Stage == "running" ? progress.TimeLeft : null,
+            TimeLeft = job.State == "running" ? progress.TimeLeft : null,
         };
     }
 
@@ -112,7 +112,6 @@ public sealed class JobProgressTracker
         return _reported with
         {
             Aggregation = aggregation,
-            IsEpsilonOutdated = Reported < aggregation,
             Phase = phase,
             TrainingRound = iteration > 0 ? iteration : null,
             Fraction = _reported.TrainingRounds is { } rounds ? Math.Clamp((double)_trained / rounds, 0, 1) : null,

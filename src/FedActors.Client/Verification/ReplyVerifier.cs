@@ -187,6 +187,7 @@ internal sealed class ReplyVerifier(MembersFile members, LocalStudyStore store)
         (ResumeHospital requested, HospitalChanged changed) => changed.Hospital == requested.Name,
         (ListDatasets, DatasetListing) or (ListStudies, StudyListing) or (ListJobs, JobListing) => true,
         (ListHospitals, HospitalListing) or (ShowCluster, NodeListing) or (ShowPrivacy, PrivacyListing) => true,
+        (ListApplicants, ApplicantListing) => true,
         (VerifyAudit, AuditReport) or (ListTrail, TrailListing) or (PushMembers, MembersPushed) => true,
         _ => false,
     };

@@ -59,7 +59,7 @@ internal static class UnverifiedReply
     {
         What = (addsPrefix ? SentencePrefix : "") + UntrustedText.RemoveControls(fault.What),
         Where = UntrustedText.RemoveControls(fault.Where),
-        Fix = (addsPrefix ? SentencePrefix : "") + UntrustedText.RemoveControls(fault.Fix),
+        Fix = UntrustedText.RemoveControls(fault.Fix),
     };
 
     // The serializer checks the properties of a record for null, but not the items of a list.

@@ -4,6 +4,7 @@ using FedActors.Hospital.Admin.Officer;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Statistics.Evaluation;
 using FedActors.Web.Components;
 using FedActors.Web.Server;
@@ -47,44 +48,30 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         routes.MapPost("/datasets/profile", ReleaseProfileAsync);
         routes.MapGet("/budget", ShowBudget);
         routes.MapGet("/health", ShowHealthAsync);
-        routes.MapPost("/incidents/{number:int}/acknowledge", (ConsoleRequest visit, int number) =>
-        {
-            UseFirstFile(visit).Acknowledge(number, visit.ReadReason());
-            return visit.RedirectTo("");
-        });
+        routes.MapPost("/incidents/{number:int}/acknowledge", Acknowledge);
         var study = routes.MapGroup("/studies/{study}");
         study.MapGet("", ShowStudy);
         study.MapGet("/approval", (ConsoleRequest visit, string study) =>
             visit.Show<ApprovalSheet>($"Study: {study}", UseCurrentFile(visit).Review(study)));
         study.MapGet("/jobs/{job}", ShowJob);
         study.MapGet("/jobs/{job}/report", ShowReport);
-        study.MapPost("/approve", Approve);
+        study.MapPost("/approve", (ConsoleRequest visit, string study) =>
+            Decide(visit, ReadNode(), study, decisions => decisions.Approve(study, AcceptsDifference(visit))));
+        study.MapPost("/jobs/{job}/approve", (ConsoleRequest visit, string study, string job) =>
+            Decide(visit, ReadNode(), study, decisions => decisions.DecideJob(study, job, isApproved: true, ""), job));
+        study.MapPost("/jobs/{job}/release", (ConsoleRequest visit, string study, string job) =>
+            Decide(visit, ReadNode(), study, decisions => decisions.Release(study, job), job));
+        // Nothing may keep an officer from a refusal or a withdrawal, not even a node file with a fault.
+        study.MapPost("/refuse", (ConsoleRequest visit, string study) =>
+            Decide(visit, Started, study, decisions => decisions.Refuse(study, visit.ReadReason())));
+        study.MapPost("/withdraw", (ConsoleRequest visit, string study) =>
+            Decide(visit, Started, study, decisions => decisions.Withdraw(study, visit.ReadReason())));
+        study.MapPost("/jobs/{job}/refuse", (ConsoleRequest visit, string study, string job) => Decide(
+            visit, Started, study, decisions => decisions.DecideJob(study, job, false, visit.ReadReason()), job));
         study.MapPost("/renew", Renew);
         study.MapPost("/close", Close);
-        // Nothing may keep an officer from a withdrawal, not even a node file with a fault.
-        study.MapPost("/refuse", (ConsoleRequest visit, string study) =>
-        {
-            UseFirstFile(visit).Decisions.Refuse(study, visit.ReadReason());
-            return visit.RedirectTo($"studies/{study}");
-        });
-        study.MapPost("/refuse-amendment", (ConsoleRequest visit, string study) =>
-        {
-            UseFirstFile(visit).Decisions.RefuseAmendment(study, visit.ReadReason());
-            return visit.RedirectTo($"studies/{study}");
-        });
         study.MapPost("/findings/check", CheckFinding);
         study.MapPost("/findings/reopen", ReopenFinding);
-        study.MapPost("/jobs/{job}/release", (ConsoleRequest visit, string study, string job) =>
-        {
-            UsePage(visit).Decisions.Release(study, job);
-            return visit.RedirectTo($"studies/{study}");
-        });
-        study.MapPost("/jobs/{job}/approve", ApproveJob);
-        study.MapPost("/jobs/{job}/refuse", (ConsoleRequest visit, string study, string job) =>
-        {
-            UseFirstFile(visit).Decisions.DecideJob(study, job, isApproved: false, visit.ReadReason());
-            return visit.RedirectTo($"studies/{study}");
-        });
     }
 
     // The node file as it was at the start. It cannot have a fault.
@@ -93,7 +80,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     // Datasets and opt-outs can change while the node runs.
     private DataOfficer UseCurrentFile(ConsoleRequest request) => CreateOfficer(ReadNode(), request);
 
-    // An approval counts only for what its page has shown.
+    // A decision counts only for what its page has shown.
     private DataOfficer UsePage(ConsoleRequest request) =>
         CreateOfficer(ReadNode(), request, request.ReadField("seen"));
 
@@ -108,40 +95,51 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         return Started with { Settings = Started.Settings with { Datasets = now.Datasets, OptedOut = now.OptedOut } };
     }
 
-    private IResult Approve(ConsoleRequest request, string study)
+    // The confirmation comes from the study log, so it cannot claim a decision that was not recorded.
+    private IResult Decide(
+        ConsoleRequest request, HospitalNode node, string study, Action<StudyDecisions> decide, string? job = null)
     {
-        UsePage(request).Decisions.Approve(study, AcceptsDifference(request));
-        return request.RedirectTo($"studies/{study}");
+        var officer = CreateOfficer(node, request, request.ReadField("seen"));
+        decide(officer.Decisions);
+        var entry = officer.ReadStudy(study);
+        var subject = job is null ? null : $"{study}.{job}";
+        var decision = entry.History.Last(
+            other => HistoryText.FindOfficer(other) == request.Person && HistoryText.FindJob(other) == subject);
+        return request.RedirectTo($"studies/{study}", $"{HistoryText.Summarise(decision, entry, "You")}.");
     }
 
     private IResult Renew(ConsoleRequest request, string study)
     {
-        UsePage(request).Decisions.Renew(study, AcceptsDifference(request));
-        return request.RedirectTo($"studies/{study}");
+        var approval = UsePage(request).Decisions.Renew(study, AcceptsDifference(request)).Study.Approval!;
+        return request.RedirectTo($"studies/{study}",
+            $"You renewed the snapshot. It now has {NumberText.Plural(approval.Patients, "patient")}.");
     }
 
     private IResult Close(ConsoleRequest request, string study)
     {
         UseFirstFile(request).Retention.Close(study, SnapshotRetention.ReadDate(request.ReadField("today")));
-        return request.RedirectTo($"studies/{study}");
+        return request.RedirectTo($"studies/{study}", "You confirmed the date, and the snapshot is deleted.");
     }
 
-    private IResult ApproveJob(ConsoleRequest request, string study, string job)
+    private IResult Acknowledge(ConsoleRequest request, int number)
     {
-        UsePage(request).Decisions.DecideJob(study, job, isApproved: true, reason: "");
-        return request.RedirectTo($"studies/{study}");
+        var officer = UseFirstFile(request).Acknowledge(number, request.ReadReason()).Find(number)!
+            .Acknowledgement!.Officer;
+        return request.RedirectTo("", officer == request.Person
+            ? $"You acknowledged incident {number}."
+            : $"Nothing was changed, because {officer} has already acknowledged incident {number}.");
     }
 
     private IResult CheckFinding(ConsoleRequest request, string study)
     {
-        UsePage(request).Findings.Check(study, request.ReadField("column"), request.ReadReason());
-        return request.RedirectTo($"studies/{study}");
+        var finding = UsePage(request).Findings.Check(study, request.ReadField("column"), request.ReadReason());
+        return request.RedirectTo($"studies/{study}", $"You marked the finding in {finding.Subject} as checked.");
     }
 
     private IResult ReopenFinding(ConsoleRequest request, string study)
     {
-        UseFirstFile(request).Findings.Reopen(study, request.ReadField("column"));
-        return request.RedirectTo($"studies/{study}");
+        var finding = UseFirstFile(request).Findings.Reopen(study, request.ReadField("column"));
+        return request.RedirectTo($"studies/{study}", $"You removed the mark from the finding in {finding.Subject}.");
     }
 
     // A fault in the node file must not hide the page with the withdrawal.
@@ -167,7 +165,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var officer = UseFirstFile(request);
         var model = new InboxPage.Model(
-            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasRejection, officer.FindOldCopy());
+            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasRejection, officer.FindOldCopy(),
+            SetupProblem.List(hospital));
         return request.Show<InboxPage>("Inbox", model);
     }
 
@@ -185,7 +184,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowStudy(ConsoleRequest request, string study) =>
-        request.Show<HospitalStudyPage>($"Study: {study}", new HospitalStudyPage.Model(Look(request, study), _results));
+        request.Show<HospitalStudyPage>($"Study: {study}", Look(request, study));
 
     private IResult ShowJob(ConsoleRequest request, string study, string job)
     {
@@ -227,10 +226,15 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private async Task<IResult> ShowDatasetsAsync(ConsoleRequest request, bool check = false)
     {
         var node = ReadNode();
-        var checks = check ? await hospital.CheckDatasetsAsync(node) : hospital.Datasets;
+        if (check)
+        {
+            await hospital.CheckDatasetsAsync(node);
+            return request.RedirectTo("datasets", "All rows have been checked.");
+        }
         var studies = CreateOfficer(node, request).ListStudies();
-        return request.Show<HospitalDatasetsPage>(
-            "Datasets", new HospitalDatasetsPage.Model(node, checks, check, studies, hospital.StudyLog.Read()));
+        var hasProblem = hospital.Privacy is { Ledger: null } or { PolicyFault: not null };
+        return request.Show<HospitalDatasetsPage>("Datasets",
+            new HospitalDatasetsPage.Model(node, hospital.Datasets, studies, hospital.StudyLog.Read(), hasProblem));
     }
 
     // A form that is sent twice must not pay twice.
@@ -239,7 +243,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var dataset = request.ReadField("dataset");
         var isCurrent = request.ReadField("seen") == $"{hospital.StudyLog.Read().GetProfile(dataset).Approvals}";
         await UseCurrentFile(request).Profiles.ApproveAsync(dataset, renews: isCurrent, request.CancellationToken);
-        return request.RedirectTo("datasets");
+        return request.RedirectTo("datasets", $"The profile of dataset {dataset} is released.");
     }
 
     private IResult ShowBudget(ConsoleRequest request) =>
@@ -249,8 +253,23 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private async Task<IResult> ShowHealthAsync(ConsoleRequest request, bool doctor = false)
     {
         var findings = doctor ? await hospital.ExamineAsync() : null;
+        if (doctor)
+            await TryCheckDatasetsAsync();
         var faults = await hospital.CheckHealthAsync(request.CancellationToken);
-        var model = new HealthPage.Model(faults, hospital.Identity, hospital.Connectivity.LastContactAt, findings);
+        var model = new HealthPage.Model(faults, SetupProblem.List(hospital), hospital.Identity,
+            hospital.Connectivity.LastContactAt, hospital.Datasets.At, findings);
         return request.Show<HealthPage>("Health", model);
+    }
+
+    private async Task TryCheckDatasetsAsync()
+    {
+        try
+        {
+            await hospital.CheckDatasetsAsync(ReadNode());
+        }
+        catch (FaultException)
+        {
+            // The doctor has found the same fault, and the page shows it.
+        }
     }
 }

@@ -23,14 +23,14 @@ public interface IRunningHospital
     /// <summary>The hospital's policy as it is now, and its ledger. Null if it has none.</summary>
     HospitalPrivacyOptions? Privacy { get; }
 
-    /// <summary>What the check of each dataset found at the node's start.</summary>
-    ImmutableArray<CheckedDataset> Datasets { get; }
+    /// <summary>The newest check of the datasets: that of the node's start, or a later one.</summary>
+    LastCheck Datasets { get; }
 
     /// <summary>Whether the hub answers.</summary>
     HubConnectivity Connectivity { get; }
 
-    /// <summary>Checks all rows of these datasets now.</summary>
-    Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node);
+    /// <summary>Checks all rows of these datasets now, and keeps the outcome as <see cref="Datasets"/>.</summary>
+    Task CheckDatasetsAsync(HospitalNode node);
 
     /// <summary>Why the node cannot do its work; empty if it can.</summary>
     Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancellationToken);
@@ -38,3 +38,6 @@ public interface IRunningHospital
     /// <summary>Runs the checks of <c>fedactors doctor</c>.</summary>
     Task<IReadOnlyList<DoctorFinding>> ExamineAsync();
 }
+
+/// <summary>What a check of all rows has found in each dataset.</summary>
+public sealed record LastCheck(DateTimeOffset At, ImmutableArray<CheckedDataset> All);

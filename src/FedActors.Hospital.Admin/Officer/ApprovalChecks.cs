@@ -15,27 +15,28 @@ internal sealed class ApprovalChecks(DataOfficer officer)
 {
     private const int MaxSourcePolls = 600;
 
-    // An amendment must not slip in between reading and approving. The stamp of a console's page covers the version.
-    public void RequireVersion(StudyPlan requestedPlan)
+    // An amendment must not slip in between reading and deciding. The history that the officer has seen covers it too.
+    public void RequireVersion(StudyReview review)
     {
-        if (officer.ReviewedPageHash is not null || requestedPlan.Version == (officer.SeenVersion ?? 1))
+        var plan = review.RequestedVersion.Plan;
+        if (plan.Version == (officer.SeenVersion ?? (officer.SeenEntries is null ? 1 : plan.Version)))
             return;
         var why = officer.SeenVersion is { } seen
-            ? $"You have read version {seen}, but version {requestedPlan.Version} is the one awaiting a decision."
-            : "The study has been amended, so an approval must specify the version that you read.";
-        throw new FaultException(
-            new Fault(HospitalFaults.DecisionImpossible, $"Nothing was changed. {why}", requestedPlan.Name,
-            $"Read 'fedactors study show {requestedPlan.Name} --config {officer.Node.File}', then repeat this command "
-                + "with --study-version N, where N is the version in that page's first line."));
+            ? $"You have read version {seen}, but the study is at version {plan.Version}."
+            : "The study has been amended, so your decision must specify the version that you read.";
+        var last = review.Study.History.FindLast(entry => HistoryText.FindJob(entry) is null)!;
+        throw DecisionCheck.Refuse(review.Study, [last],
+            $"{why} Read 'fedactors study show {plan.Name} --config {officer.Node.File}', then repeat this command "
+                + "with --study-version N, where N is the version in that page's first line.");
     }
 
-    // A page can stay open for an hour. Its button must not undo a colleague's withdrawal, or accept an unread warning.
+    // A page can stay open for an hour. Its button must not accept an unread warning.
     public void RequireSeen(StudyReview review, JobEntry? job = null)
     {
-        if (officer.ReviewedPageHash is not null && officer.ReviewedPageHash != review.ComputeStamp(job))
+        if (officer.ReviewedPageHash?.EndsWith(review.HashWarnings(job), StringComparison.Ordinal) == false)
             throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                "There is a new decision or warning since you opened the page. Nothing was changed.", "",
-                "Go back, reload the page and read it again."));
+                "Nothing was changed. The warnings have changed since you opened the page.", "",
+                "Open the page again, and read them."));
     }
 
     // Returns the keys of the approval. The stamp of a page covers the warnings, which name each new key.

@@ -16,6 +16,7 @@ namespace FedActors.Hospital.Admin.Officer;
 /// <param name="Verdict">Where the study stands at this hospital, as a word.</param>
 public sealed record ApprovalPage(string Study, int Version, string Verdict, ImmutableArray<PageSection> Sections)
 {
+    public const string StatusHeading = "Status";
     public const string WarningsHeading = "Warnings";
     public const string CommandsHeading = "Commands";
 
@@ -26,21 +27,23 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         var description = CreateDescription(review, review.RequestedVersion);
         var approved = review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed);
+        var isFresh = review is { NeedsDecision: true, Study.History.Count: 1 };
         PageSection[] sections =
         [
             description.Access.Summarise(approved),
+            new(StatusHeading, isFresh ? [] : [review.State.Text]),
             new(WarningsHeading, review.ListWarnings()),
             .. approved is null
                 ? DescribeStudy(review, description)
                 : DescribeChanges(review, description, description.Access.Describe(approved)),
-            new("Privacy budget", [], approved is null ? [] : ListBudgets(review)),
+            new("Privacy budget", [], approved is null ? [] : ListBudgets(review, review.RequestedVersion)),
             .. review.ReadSources().Describe(),
-            new("Decisions so far",
-                ListDecisions(review.Study).Select(studyEvent => DescribeDecision(studyEvent, review.Study))),
+            new("Jobs at this hospital", [], review.Study.Jobs.Select(job => DescribeState(review, job))),
+            new("Decisions so far", ListDecisions(review.Study)),
             new(CommandsHeading, DescribeCommands(review)),
         ];
         return new ApprovalPage(
-            review.Plan.Name, review.RequestedVersion.Plan.Version, review.StatusText,
+            review.Plan.Name, review.RequestedVersion.Plan.Version, review.State.Word,
             [.. sections.Where(section => !section.IsEmpty())]);
     }
 
@@ -60,7 +63,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     /// <summary>The page about one job: the study's access level with this job, and what the job asks.</summary>
     public static ImmutableArray<PageSection> Describe(StudyReview review, StudyJob job)
     {
-        var version = review.Study.Signed;
+        var version = review.FindVersion(job.Context.ShortName);
         var description = CreateDescription(review, version);
         // A job that has arrived keeps its name. A planned job of that name then runs as its next run.
         var namesakes = review.Planned
@@ -68,15 +71,16 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .ToList();
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
-        var planning = $"Version {review.RequestedVersion.Plan.Version} plans ANOTHER job named";
-        var access = DescribeAccess(review, version, [job, .. namesakes]);
+        var caveat = review.Amendment is null ? "" : ", which you have not approved,";
+        var planning = $"Version {review.RequestedVersion.Plan.Version}{caveat} plans ANOTHER job named";
+        var access = DescribeAccess(review, version, review.Amendment is null ? [job, .. namesakes] : [job]);
         PageSection[] sections =
         [
-            access.Describe(before: description.Access),
+            access.Describe(before: DescribeAccess(review, review.Study.Signed)),
             new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
+            .. DescribeJob("Job", description, job),
             .. namesakes.SelectMany(
                 planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
-            .. DescribeJob(namesakes.Count == 0 ? "Job" : "The earlier job", description, job),
         ];
         return [.. sections.Where(section => !section.IsEmpty())];
 
@@ -93,14 +97,14 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         {
             var remaining = study.Approval is { StopsExploring: true }
                 ? "Exploratory jobs have stopped because you renewed the snapshot."
-                : $"{study.CountJobsLeft()} remain.";
+                : $"{NumberText.Plural(study.CountJobsLeft(), "remains", "remain")}.";
             yield return new(
                 "Exploratory jobs", $"{study.CountExplored()} of {review.Plan.Explore.Jobs} used. {remaining}");
         }
         var unplanned = study.CountUnplanned();
         if (unplanned > 0 || study.WasApproved && review.Plan.UnplannedJobs > 0)
             yield return new("Unplanned jobs", $"{unplanned} used. The study allows {review.Plan.UnplannedJobs}.");
-        foreach (var fact in ListBudgets(review))
+        foreach (var fact in ListBudgets(review, study.Signed))
             yield return fact;
     }
 
@@ -109,9 +113,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         string.Join(
             "\n\n", Sections.Select(section => $"{section}").Prepend($"Study {Study}, version {Version}: {Verdict}"));
 
-    private static IEnumerable<Fact> ListBudgets(StudyReview review)
+    private static IEnumerable<Fact> ListBudgets(StudyReview review, SignedStudy version)
     {
-        var version = review.RequestedVersion;
         if (version.Plan.Budget is not { } budget)
             yield break;
         var studyLeft = review.Study.DescribeBudget(version, review.Reader);
@@ -125,7 +128,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         yield return new(
             "Your policy", $"All studies together may spend {review.Policy!.Lifetime}. Today, that is {now}.");
         var forecast = review.Forecast(account);
-        if (review.Verdict == Protocol.Studies.Verdict.Ended || forecast.Refused is not null)
+        var mayRun = review.Verdict is Protocol.Studies.Verdict.Pending or Protocol.Studies.Verdict.Approved;
+        if (!mayRun || forecast.Refused is not null || version != review.RequestedVersion)
             yield break;
         var others = studyLeft!.UsedShare < 0.99 ? " Further jobs can spend the rest of the study's budget." : "";
         yield return new("Left afterwards", $"After the planned jobs, your budget will be {forecast.Left}.{others}");
@@ -175,7 +179,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription description)
     {
-        var otherJobs = review.Study.Jobs.Where(job => review.IsWaiting(job) || job.Decision is not null);
+        var otherJobs = review.Study.Jobs.Where(
+            job => review.IsWaiting(job) || job is { Decision: not null, Begun: not { IsPlanned: true } });
         return
         [
             description.DescribeRequest(),
@@ -208,9 +213,12 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                     + ". They differ from the current snapshot, so earlier results become outdated and running jobs "
                     + "end. Exploratory jobs continue, so a repeated job can reveal the difference."
                 : "The snapshot gains the new columns. Its patients and their other values stay the same."));
-        var rest = $"Everything else stays as you approved it. Purpose: {Quotation.QuoteProse(requested.Purpose)}";
+        var purpose = $"The study's purpose is {Quotation.QuoteProse(requested.Purpose)}";
         if (review.Amendment is not null)
-            reasons = [.. reasons, rest, Quotation.Legend, .. description.AdviseOnNames(description.Planned)];
+        {
+            reasons = [.. reasons, purpose, Quotation.Legend, .. description.AdviseOnNames(description.Planned)];
+            facts.Add(new Fact("Everything else", "stays as you approved it."));
+        }
         var heading = $"What changes from version {earlier.Plan.Version} to {requested.Version}";
         return [new PageSection(heading, reasons, facts), .. risks, .. changes.DescribeJobs()];
     }
@@ -246,12 +254,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
 
     private static PageSection DescribeOtherJob(StudyReview review, StudyDescription description, JobEntry job)
     {
-        var stage = job.Decision switch
-        {
-            null => "AWAITING YOUR DECISION.",
-            { IsApproved: true } => $"Approved by {job.Decision.Officer}.",
-            _ => $"Refused by {job.Decision.Officer}.",
-        };
+        var stage = job.Decision is null ? "AWAITING YOUR DECISION." : Standing.Find(review, job).Text;
         var read = review.Read(job);
         var level = DescribeAccess(review, review.Study.Signed, read).Access.Level;
         var raise = level > description.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
@@ -265,33 +268,15 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
                 "You see each result before the researchers do, but after the other hospitals' nodes.");
     }
 
-    private static IEnumerable<StudyEvent> ListDecisions(StudyEntry study) =>
-        study.Decisions.Where(decision => decision is not StudyEvent.StudyReceived).Concat(study.RefusedAmendments)
-            .Concat(study.Versions.Skip(1)).Concat(study.Jobs.Select(job => job.Decision).OfType<StudyEvent>())
-            .Concat(study.Jobs.Select(job => job.Accepted).OfType<StudyEvent>()).OrderBy(decision => decision.At);
+    private static Fact DescribeState(StudyReview review, JobEntry job)
+    {
+        var (word, text) = Standing.Find(review, job);
+        return new Fact($"{job.Signed.Terms.Name}: {word}", text);
+    }
 
-    private static string DescribeDecision(StudyEvent decision, StudyEntry study) =>
-        Invariant($"{decision.At:u}: ") + decision switch
-        {
-            StudyEvent.StudyApproved { Officer: "" } e =>
-                Invariant($"The node renewed the snapshot after an opt-out. It now has {e.Patients:#,0} patients."),
-            StudyEvent.StudyApproved e =>
-                Invariant($"{e.Officer} approved version {e.Version}, ")
-                    + Invariant($"with snapshot {e.Number} of {e.Patients:#,0} patients. {e.Warnings}"),
-            StudyEvent.StudyReceived { Study.Plan: { IsRetracted: true } } e =>
-                $"{e.Study.Author} retracted the study.",
-            StudyEvent.StudyReceived e => $"Version {e.Study.Plan.Version} arrived from {e.Study.Author}.",
-            StudyEvent.AmendmentRefused e => $"{e.Officer} refused version {e.Version}. {e.Reason}",
-            StudyEvent.ResultAccepted e => $"{e.Officer} released the result of job {e.Job}.",
-            StudyEvent.Restored { BackupAt: null } e => $"The node {e.Describe()}.",
-            StudyEvent.Restored e => Invariant($"The node was restored from the backup taken at {e.BackupAt:u}."),
-            StudyEvent.JobDecided e => $"{e.Officer} {(e.IsApproved ? "approved" : "refused")} job {e.Job}. {e.Reason}",
-            StudyEvent.StudyRefused e when study.Approvals.Any(approval => approval.At <= e.At) =>
-                $"{e.Officer} withdrew. {e.Reason}",
-            StudyEvent.StudyRefused e => $"{e.Officer} refused it. {e.Reason}",
-            _ => throw new ArgumentOutOfRangeException(
-                nameof(decision), decision, "This is not a decision about a study."),
-        };
+    // The first entry is the study's arrival.
+    private static IEnumerable<string> ListDecisions(StudyEntry study) => study.History.Skip(1)
+        .Select(entry => $"{HistoryText.Describe(entry, study)} {(entry as StudyEvent.StudyApproved)?.Warnings}");
 
     private static IEnumerable<string> DescribeCommands(StudyReview review)
     {
@@ -304,21 +289,22 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             yield break;
         }
         var keys = review.NewKeys.IsEmpty ? "" : $" --new-keys {review.NewKeysCode}";
-        if (review.MayApprove)
-            yield return $"fedactors study approve {target} --study-version "
-                + $"{review.RequestedVersion.Plan.Version}{keys}";
+        var seen = $"--seen {review.HistoryStamp}";
+        var version = $"--study-version {review.RequestedVersion.Plan.Version}";
+        if (review.IsApprovable)
+            yield return $"fedactors study approve {target} {version}{keys} {seen}";
         if (review.IsUndecided)
-            yield return $"fedactors study refuse {target} --reason TEXT";
+            yield return $"fedactors study refuse {target} {version} {seen} --reason TEXT";
         foreach (var job in review.WaitingJobs)
         {
             yield return $"fedactors study show {target} --job {job.Signed.Terms.Name}";
-            yield return $"fedactors study approve {target} --job {job.Signed.Terms.Name}";
+            yield return $"fedactors study approve {target} --job {job.Signed.Terms.Name} {seen}";
         }
         foreach (var job in review.HeldJobs)
         {
             yield return $"The result of job {job.Signed.Terms.Name} needs your review. Read it, and then release it:";
             yield return $"fedactors study show {target} --job {job.Signed.Terms.Name}";
-            yield return $"fedactors study release {target} --job {job.Signed.Terms.Name}";
+            yield return $"fedactors study release {target} --job {job.Signed.Terms.Name} {seen}";
         }
         if (review.HasApproval)
         {
@@ -328,7 +314,8 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         yield return WithdrawalNote;
         if (!review.Study.WasApproved)
             yield break;
-        yield return $"fedactors study withdraw {target}";
+        if (review.Verdict != Protocol.Studies.Verdict.Withdrawn)
+            yield return $"fedactors study withdraw {target} {seen}";
         yield return "To read a job and its result, and to see the disclosure log:";
         yield return $"fedactors study show {target} --job NAME";
         yield return $"fedactors releases list --config {review.Node.File} --study {review.Plan.Name}";

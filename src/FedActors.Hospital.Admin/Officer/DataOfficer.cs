@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using FedActors.Analyses;
 using FedActors.Core.Studies;
@@ -11,7 +12,6 @@ using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
-using FedActors.Protocol.Text;
 using IdentityFolder = FedActors.Infrastructure.Membership.IdentityFolder;
 
 namespace FedActors.Hospital.Admin.Officer;
@@ -32,22 +32,29 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     private static readonly ConditionalWeakTable<AnalysisCatalog, StudyReader> Readers = [];
 
     /// <summary>The <see cref="StudyReview.ComputeStamp"/> of the page that the officer has read; null if there was no
-    /// page.
-    /// An approval is refused if the stamp has changed since.</summary>
+    /// page. An approval is refused if the page's warnings have changed since.</summary>
     public string? ReviewedPageHash { get; init; }
+
+    /// <summary>How many entries of the study's <see cref="StudyEntry.History"/> the officer has seen; null if they
+    /// have not said. A page's stamp begins with this number.</summary>
+    public int? SeenEntries
+    {
+        get => ReviewedPageHash is { } stamp ? ReadSeenEntries(stamp) : field;
+        init;
+    }
 
     /// <summary>The <see cref="StudyReview.NewKeysCode"/> that the officer has read. Without
     /// <see cref="ReviewedPageHash"/>, an approval needs it if a member has a new key.</summary>
     public string? SeenKeys { get; init; }
 
-    /// <summary>The version that the officer has read. An approval is refused if another one waits. Without
-    /// <see cref="ReviewedPageHash"/>, an approval needs it from a study's second version on.</summary>
+    /// <summary>The version that the officer has read. A decision is refused if another one waits. Without
+    /// <see cref="SeenEntries"/>, an approval or a refusal needs it from a study's second version on.</summary>
     public int? SeenVersion { get; init; }
 
     /// <summary>Whether the officer uses the console. Its advice then names no option of a command.</summary>
     public bool IsInBrowser { get; init; }
 
-    /// <summary>Receives one sentence for each deletion, and for each failure that stops nothing.</summary>
+    /// <summary>Receives one sentence for each deletion, repeated decision, and failure that stops nothing.</summary>
     public Action<string> Log { get; init; } = _ => { };
 
     public StudyDecisions Decisions => new(this);
@@ -189,17 +196,20 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
     internal StudyEntry RequireApproved(string name)
     {
         var study = ReadStudy(name);
-        var verdict = study.FindVerdict(Now);
-        if (verdict == Verdict.Approved)
+        if (study.FindVerdict(Now) == Verdict.Approved)
             return study;
         throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-            $"The study is not approved. It is {EnumText.Of(verdict)}.", name,
-            "Approve or refuse the study itself first."));
+            $"Nothing was changed, because the study is not approved. {ReviewWithoutSnapshot(name).State.Text}", name,
+            "Approve the study itself first."));
     }
 
     internal static FaultException RefuseUnwritable(string what, Exception cause) => new(new Fault(
         FileFaults.OutputUnwritable, $"{what} cannot be written: {cause.Message.TrimEnd('.')}.", "node.data",
         "Run the command as the user that runs the node, and check the free space on this disk."));
+
+    // No history matches a form without a stamp.
+    private static int ReadSeenEntries(string stamp) =>
+        int.TryParse(stamp.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var seen) ? seen : -1;
 
     private ImmutableArray<StudyReview> Describe(StudyLog studyLog, IEnumerable<StudyEntry> studies)
     {

@@ -7,6 +7,7 @@ using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Text;
 using FedActors.Reports;
+using FedActors.Reports.Wording;
 
 namespace FedActors.Hospital.Admin.Officer;
 
@@ -138,7 +139,8 @@ public sealed class ReleaseListing(string? study, string? job)
         if (_jobs.Count == 0 && _deletions.Count == 0 && (study ?? job) is not null)
             output.WriteLine("No entry matches this study and job.");
         output.WriteLine(
-            Invariant($"The log is {State}. It has {_head.Entries:#,0} entries, starting at {FormatTime(begun)}."));
+            $"The log is {State}. It has {NumberText.Plural(_head.Entries, "entry", "entries")}, starting at "
+                + $"{FormatTime(begun)}.");
         if (_knownLinkEntryNumber is { } number)
             output.WriteLine(Invariant($"The given link matches: the log is unchanged up to entry {number:#,0}."));
         output.WriteLine($"Link {_head.Link}");
@@ -239,7 +241,7 @@ public sealed class ReleaseListing(string? study, string? job)
         /// <summary>The job in one line.</summary>
         public string[] Summarise()
         {
-            var noise = first.Entry.Epsilon is { } epsilon ? $"epsilon {NumberText.Of(epsilon)}" : "none";
+            var noise = first.Entry.Epsilon is { } epsilon ? $"epsilon {ResultText.PrivacyBound(epsilon)}" : "none";
             var end = _signatures.Count > 0 ? "signed" : "not signed";
             return [$"{Study}.{Job}", FormatNames(_people), FormatTime(_last), Invariant($"{Vectors:#,0}"), noise,
                 _rejections.Count > 0 ? "a sum was REJECTED" : end];
@@ -250,7 +252,8 @@ public sealed class ReleaseListing(string? study, string? job)
             var steps = string.Join(", ", _steps.Select(step => Invariant($"{step.Value:#,0} in step {step.Key}")));
             yield return new("asked by", FormatNames(_people));
             yield return new("when", $"{FormatTime(first.Time)} to {FormatTime(_last)}");
-            yield return new("released", Invariant($"{Vectors:#,0} vectors ({steps}), {_bytes:#,0} bytes"));
+            yield return new("released",
+                Invariant($"{NumberText.Plural(Vectors, "vector")} ({steps}), {_bytes:#,0} bytes"));
             yield return new("protection", string.Join("; ", _sums));
             yield return new("columns", FormatNames(_columns));
             yield return new("snapshot", FormatNames(_snapshots));
@@ -262,7 +265,7 @@ public sealed class ReleaseListing(string? study, string? job)
         }
 
         private static string DescribeProtection(ReleaseEntry entry) => entry.Epsilon is { } epsilon
-            ? $"secure sums, with differential privacy: epsilon {NumberText.Of(epsilon)} for the whole job"
+            ? $"secure sums, with differential privacy: epsilon {ResultText.PrivacyBound(epsilon)} for the whole job"
             : "secure sums, without differential privacy";
     }
 }

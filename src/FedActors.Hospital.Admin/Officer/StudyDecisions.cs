@@ -3,7 +3,6 @@ using FedActors.Core.Studies;
 using FedActors.Datasets;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
-using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -11,7 +10,8 @@ namespace FedActors.Hospital.Admin.Officer;
 
 /// <summary>
 /// The data officer's decisions about a study, its amendments, its jobs and its results. An approval takes a snapshot
-/// of the hospital's patients, and all jobs of the study read that snapshot.
+/// of the hospital's patients, and all jobs of the study read that snapshot. Each decision passes a
+/// <see cref="DecisionCheck"/>, and fails with FA-8114 if it is stale.
 /// </summary>
 public sealed class StudyDecisions(DataOfficer officer)
 {
@@ -28,58 +28,69 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// FA-6090: the policy declares far too few patients. FA-20nn: the dataset gives no snapshot.</exception>
     public StudyReview Approve(string name, bool acceptsDifference = false)
     {
-        var review = officer.ReviewWithoutSnapshot(name);
-        var plan = review.RequestedVersion.Plan;
-        if (review.Verdict != Verdict.Ended)
-        {
-            _checks.RequireVersion(plan);
-            _checks.RequireAccess(review.Study, review.RequestedVersion);
-            _checks.RequireReadable(review.ReadSources());
-        }
-        var keys = _checks.AcceptKeys(review);
-        if (review.NeedsSnapshot)
-            return TakeSnapshot(review, plan, keys, acceptsDifference, isRenewal: false);
-        if (review.Amendment is not null)
-            SnapshotCandidate.RequireColumns(officer.Node, plan);
-        _checks.RequireSeen(review);
-        if (review.MayApprove)
-            RecordIfUnchanged(review.Study, () => review.Study.Approval! with
-            {
-                At = officer.Now,
-                Officer = officer.Name,
-                Version = plan.Version,
-                StopsExploring = false,
-                NominalPatients = _checks.GetVerifiedNominalPatients(plan, review.Study.Approval.Patients),
-                Warnings = "",
-                Keys = keys,
-                UnknownJobs = ListUnshownJobs(review.Study, review.RequestedVersion),
-                Access = StudyAccess.DeriveLevel(plan, review.Planned),
-                ExcludesNetworks = review.LacksEnvironment,
-            });
-        return officer.Review(plan.Name);
+        var check = new DecisionCheck(officer, DecisionKind.Approve);
+        SnapshotCandidate? taken = null;
+        check.Run(name, review => taken = Approve(review, check, acceptsDifference));
+        return taken is null ? officer.Review(name) : officer.ReviewWithoutSnapshot(name) with { Candidate = taken };
     }
 
     /// <summary>Gives an approved study today's patients. If they differ, the jobs that have begun end, and exploring
     /// stops until the next approval.</summary>
-    /// <inheritdoc cref="Approve" path="/param|/returns|/exception"/>
+    /// <inheritdoc cref="Approve(string, bool)" path="/param|/returns|/exception"/>
     public StudyReview Renew(string name, bool acceptsDifference = false)
     {
-        var study = officer.RequireApproved(name);
-        _checks.RequireSeen(officer.ReviewWithoutSnapshot(name));
-        return TakeSnapshot(
-            officer.ReviewWithoutSnapshot(name), study.Plan, study.Keys, acceptsDifference, isRenewal: true);
+        SnapshotCandidate? taken = null;
+        new DecisionCheck(officer, DecisionKind.Renew).Run(name, review =>
+        {
+            var study = officer.RequireApproved(name);
+            _checks.RequireSeen(review);
+            taken = TakeSnapshot(review, study.Plan, study.Keys, acceptsDifference, isRenewal: true);
+        });
+        return officer.ReviewWithoutSnapshot(name) with { Candidate = taken };
     }
 
-    /// <summary>Refuses the amendment that waits. The version in force stays approved.</summary>
+    /// <summary>Refuses the version that waits. If that is an amendment, the version in force stays approved.</summary>
     /// <param name="reason">The researchers read it.</param>
-    /// <returns>Whether an amendment has waited, or was refused already.</returns>
-    public bool RefuseAmendment(string name, string reason)
+    /// <returns>The study as it is now.</returns>
+    /// <exception cref="FaultException">FA-8114: no version waits, or the officer has not named it.</exception>
+    public StudyReview Refuse(string name, string reason)
     {
-        officer.AppendEvent(
-            studyLog => officer.Find(studyLog, name) is { Approval: not null, Amendment.Plan.Version: var version }
-            ? new StudyEvent.AmendmentRefused(officer.Now, name, version, officer.Name, reason)
-            : null);
-        return officer.Find(officer.StudyLog.Read(), name).RefusedAmendment is not null;
+        var check = new DecisionCheck(officer, DecisionKind.Refuse, reason: reason);
+        check.Run(name, review =>
+        {
+            var last = check.FindLast(review.Study)!;
+            if (review.Amendment is null && HistoryText.FindReason(last) is not null)
+            {
+                NoteUnchanged(review, last);
+                return;
+            }
+            if (!review.IsUndecided)
+                throw DecisionCheck.Refuse(review.Study, [last], "No version is awaiting a decision. "
+                    + (review.HasApproval ? "To leave the study, withdraw from it." : review.Study.DescribeEnd()));
+            _checks.RequireVersion(review);
+            check.Record(review.Study, () => review.Amendment is { Plan.Version: var version }
+                ? new StudyEvent.AmendmentRefused(officer.Now, name, version, officer.Name, reason)
+                : new StudyEvent.StudyRefused(officer.Now, name, officer.Name, reason));
+        });
+        officer.Retention.DeleteUnusedSnapshots();
+        return officer.ReviewWithoutSnapshot(name);
+    }
+
+    /// <summary>Leaves a study, whatever its state. It counts before the next release. The snapshot is deleted.
+    /// </summary>
+    /// <inheritdoc cref="Refuse" path="/param|/returns"/>
+    public StudyReview Withdraw(string name, string reason)
+    {
+        var check = new DecisionCheck(officer, DecisionKind.Withdraw, reason: reason);
+        check.Run(name, review =>
+        {
+            if (review.Study.Decisions.LastOrDefault() is StudyEvent.StudyRefused earlier)
+                NoteUnchanged(review, earlier);
+            else
+                check.Record(review.Study, () => new StudyEvent.StudyRefused(officer.Now, name, officer.Name, reason));
+        });
+        officer.Retention.DeleteUnusedSnapshots();
+        return officer.ReviewWithoutSnapshot(name);
     }
 
     /// <summary>Lets the hospital sign the result that it holds for its officer.</summary>
@@ -87,49 +98,55 @@ public sealed class StudyDecisions(DataOfficer officer)
     /// </exception>
     public void Release(string name, string job)
     {
-        var review = officer.ReviewWithoutSnapshot(name);
-        var entry = review.HeldJobs.FirstOrDefault(held => held.Name == $"{name}.{job}");
-        if (entry?.Held is null || new ResultStore(officer.Node.Data).ComputeHash(entry.Name) != entry.Held.Result)
-            throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-                $"No result of job '{job}' is awaiting review, or this hospital's copy is missing.", name,
-                "'study show' lists the pending results. If a copy is missing, check the disk and the node's log."));
-        _checks.RequireSeen(review, entry);
-        officer.AppendEvent(
-            _ => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held.Result, officer.Name));
+        var check = new DecisionCheck(officer, DecisionKind.Release, $"{name}.{job}");
+        check.Run(name, review =>
+        {
+            var entry = RequireJob(review, job);
+            var last = check.FindLast(review.Study);
+            if (last is StudyEvent.ResultAccepted)
+            {
+                NoteUnchanged(review, last);
+                return;
+            }
+            if (!review.MayRelease(entry))
+                throw RefuseInState(review, entry, "Only a result that awaits review can be released. If this "
+                    + "hospital's copy is missing, check the disk and the node's log.");
+            _checks.RequireSeen(review, entry);
+            check.Record(review.Study,
+                () => new StudyEvent.ResultAccepted(officer.Now, entry.Name, entry.Held!.Result, officer.Name));
+        });
     }
 
-    /// <summary>
-    /// Refuses a study, or withdraws from it. It counts before the next release. The snapshot is deleted.
-    /// </summary>
-    /// <param name="reason">The researchers read it.</param>
-    /// <returns>Refused or withdrawn.</returns>
-    public Verdict Refuse(string name, string reason)
-    {
-        officer.AppendEvent(
-            studyLog => officer.Find(studyLog, name).Decisions.LastOrDefault() is StudyEvent.StudyRefused
-            ? null
-            : new StudyEvent.StudyRefused(officer.Now, name, officer.Name, reason));
-        officer.Retention.DeleteUnusedSnapshots();
-        return officer.Find(officer.StudyLog.Read(), name).FindVerdict(officer.Now);
-    }
-
-    /// <summary>Approves or refuses one job that has arrived. A refusal also stops a running job.</summary>
-    /// <exception cref="FaultException">FA-8114: the study is not approved.
+    /// <summary>Approves or refuses one job that has arrived. A refusal also stops a running job, and withholds a
+    /// result that awaits review.</summary>
+    /// <exception cref="FaultException">FA-8114: the study is not approved, or the result has left already.
     /// FA-7093: no such job has arrived.</exception>
     public void DecideJob(string name, string job, bool isApproved, string reason)
     {
-        var study = officer.RequireApproved(name);
-        var entry = study.Jobs.Find(candidate => candidate.Name == $"{name}.{job}")
-            ?? throw new FaultException(new Fault(
-            JobFaults.UnknownJob, $"No job '{job}' has arrived for this study.", name,
-            "'study show' lists its jobs."));
-        if (isApproved)
+        var check = isApproved
+            ? new DecisionCheck(officer, DecisionKind.Approve, $"{name}.{job}")
+            : new DecisionCheck(officer, DecisionKind.Refuse, $"{name}.{job}", reason);
+        check.Run(name, review =>
         {
-            _checks.RequireAccess(study, study.Signed, study.Read(entry, officer.Reader));
-            _checks.RequireReadable(officer.ReviewWithoutSnapshot(name).ReadSources(entry.Signed.Compiled));
-            _checks.RequireSeen(officer.ReviewWithoutSnapshot(name), entry);
-        }
-        officer.AppendEvent(_ => new StudyEvent.JobDecided(officer.Now, entry.Name, officer.Name, isApproved, reason));
+            var study = officer.RequireApproved(name);
+            var entry = RequireJob(review, job);
+            if (entry.Decision?.IsApproved == isApproved)
+            {
+                NoteUnchanged(review, entry.Decision);
+                return;
+            }
+            if (isApproved)
+            {
+                _checks.RequireAccess(study, study.Signed, review.Read(entry));
+                _checks.RequireReadable(review.ReadSources(entry.Signed.Compiled));
+                _checks.RequireSeen(review, entry);
+            }
+            else if (!review.MayRefuse(entry))
+                throw RefuseInState(review, entry, "A result that has left cannot be recalled. To stop further jobs, "
+                    + "withdraw from the study.");
+            check.Record(review.Study,
+                () => new StudyEvent.JobDecided(officer.Now, entry.Name, officer.Name, isApproved, reason));
+        });
         if (!isApproved)
             officer.Retention.DeleteJobFiles(officer.ReadStudy(name), confirmed: DateTimeOffset.UnixEpoch);
     }
@@ -139,7 +156,7 @@ public sealed class StudyDecisions(DataOfficer officer)
     internal void RecordSnapshot(StudyEntry reviewed, Snapshot snapshot, StudyEvent.StudyApproved approval)
     {
         using var draft = WriteSnapshotDraft(snapshot);
-        RecordIfUnchanged(reviewed, () =>
+        new DecisionCheck(officer, DecisionKind.Approve).Record(reviewed, () =>
         {
             draft.Publish();
             return approval with { Snapshot = draft.Hash, HasOneRowPerPatient = !snapshot.HasPatientIds };
@@ -147,7 +164,60 @@ public sealed class StudyDecisions(DataOfficer officer)
         officer.Retention.DeleteUnusedSnapshots();
     }
 
-    private StudyReview TakeSnapshot(
+    // Returns the snapshot that the approval has taken, if any.
+    private SnapshotCandidate? Approve(StudyReview review, DecisionCheck check, bool acceptsDifference)
+    {
+        var plan = review.RequestedVersion.Plan;
+        if (review.Verdict != Verdict.Ended)
+        {
+            _checks.RequireVersion(review);
+            _checks.RequireAccess(review.Study, review.RequestedVersion);
+            _checks.RequireReadable(review.ReadSources());
+        }
+        var keys = _checks.AcceptKeys(review);
+        if (review.NeedsSnapshot)
+            return TakeSnapshot(review, plan, keys, acceptsDifference, isRenewal: false);
+        if (review.Amendment is not null)
+            SnapshotCandidate.RequireColumns(officer.Node, plan);
+        _checks.RequireSeen(review);
+        if (!review.MayApprove)
+        {
+            NoteUnchanged(review, check.FindLast(review.Study)!);
+            return null;
+        }
+        check.Record(review.Study, () => review.Study.Approval! with
+        {
+            At = officer.Now,
+            Officer = officer.Name,
+            Version = plan.Version,
+            StopsExploring = false,
+            NominalPatients = _checks.GetVerifiedNominalPatients(plan, review.Study.Approval.Patients),
+            Warnings = "",
+            Keys = keys,
+            UnknownJobs = ListUnshownJobs(review.Study, review.RequestedVersion),
+            Access = StudyAccess.DeriveLevel(plan, review.Planned),
+            ExcludesNetworks = review.LacksEnvironment,
+        });
+        return null;
+    }
+
+    // A repeated command succeeds. The console's log is the node's, which must not quote a reason.
+    private void NoteUnchanged(StudyReview review, StudyEvent standing)
+    {
+        if (officer.IsInBrowser)
+            throw DecisionCheck.Refuse(review.Study, [standing], "There is nothing left to decide.");
+        officer.Log($"Nothing was changed. {HistoryText.Describe(standing, review.Study)}");
+    }
+
+    private static JobEntry RequireJob(StudyReview review, string job) =>
+        review.StudyLog.FindJob($"{review.Plan.Name}.{job}") ?? throw new FaultException(new Fault(
+            JobFaults.UnknownJob, $"No job '{job}' has arrived for this study.", review.Plan.Name,
+            "'study show' lists its jobs."));
+
+    private static FaultException RefuseInState(StudyReview review, JobEntry job, string fix) => new(new Fault(
+        HospitalFaults.DecisionImpossible, $"Nothing was changed. {Standing.Find(review, job).Text}", job.Name, fix));
+
+    private SnapshotCandidate TakeSnapshot(
         StudyReview review, StudyPlan plan, ImmutableArray<MemberKey> keys, bool acceptsDifference, bool isRenewal)
     {
         var study = review.Study;
@@ -183,7 +253,7 @@ public sealed class StudyDecisions(DataOfficer officer)
             ExcludesNetworks = isRenewal ? study.Approval!.ExcludesNetworks : review.LacksEnvironment,
         };
         RecordSnapshot(study, candidate.Snapshot, approval);
-        return officer.ReviewWithoutSnapshot(name) with { Candidate = candidate };
+        return candidate;
     }
 
     // A renewal or an amendment shows no earlier job. So a job that no approval could show still counts as not planned.
@@ -204,15 +274,4 @@ public sealed class StudyDecisions(DataOfficer officer)
             throw DataOfficer.RefuseUnwritable("The snapshot", e);
         }
     }
-
-    // A query can take minutes. An approval must not undo a colleague's withdrawal from that time.
-    private void RecordIfUnchanged(StudyEntry reviewed, Func<StudyEvent> decide) => officer.AppendEvent(studyLog =>
-    {
-        var current = officer.Find(studyLog, reviewed.Plan.Name);
-        if (current.Decisions.Count == reviewed.Decisions.Count && current.Newest.Hash == reviewed.Newest.Hash)
-            return decide();
-        throw new FaultException(new Fault(HospitalFaults.DecisionImpossible,
-            "Someone else has just amended this study or made a decision on it.", reviewed.Plan.Name,
-            "Run 'study show', and decide again."));
-    });
 }

@@ -104,13 +104,21 @@ public sealed record StudyReview(
 
     public bool HasStoppedExploring => HasApproval && Study.Approval!.StopsExploring && Plan.Explore.Jobs > 0;
 
-    /// <summary>Where the study stands, for people.</summary>
-    public string StatusText => this switch
-    {
-        { NeedsDecision: true } => EnumText.Of(Verdict.Pending),
-        { IsAbovePolicy: true } => EnumText.Of(Verdict.Refused),
-        _ => Study.Newest.Plan.FormatVerdict(Verdict),
-    };
+    /// <summary>Whether the policy forbids the study, or the amendment that waits.</summary>
+    public bool ExceedsPolicy => IsAbovePolicy || (IsUndecided && AccessFault is not null);
+
+    /// <summary>Whether an approval would change something, and nothing that this review knows of prevents it.
+    /// </summary>
+    public bool IsApprovable => MayApprove && Limits is not null && Obstacles.IsEmpty
+        && ReadSources().FindObstacle() is null && !UnderstatesPatients;
+
+    public Standing State => Standing.Find(this);
+
+    /// <summary>The stamp for a refusal or a withdrawal, which no warning prevents.</summary>
+    public string HistoryStamp => Invariant($"{Study.History.Count}");
+
+    private bool UnderstatesPatients => RequestedVersion.Plan.Budget is not null && Patients is { } patients
+        && Policy?.Understates(patients) is not null;
 
     /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
     public ImmutableArray<MemberKey> NewKeys => Roster is null ? [] : Study.ListNewKeys(Roster);
@@ -128,6 +136,9 @@ public sealed record StudyReview(
 
     /// <summary>Whether the study has ended by this machine's clock, but its snapshot is still here.</summary>
     public bool KeepsSnapshot => Verdict == Verdict.Ended && HoldsSnapshot;
+
+    /// <summary>Whether the officer's word on the date would delete the snapshot.</summary>
+    public bool MayClose => KeepsSnapshot && Plan.IsPastLastDay(Now) && !ClockMonitor.Read(Node.Data).IsWrong;
 
     /// <summary>What a list of studies says about the snapshot.</summary>
     public string SnapshotState => (LacksSnapshot, HoldsSnapshot) switch
@@ -270,18 +281,31 @@ public sealed record StudyReview(
     /// <summary>Whether the hub says that the job is done, has failed or was aborted.</summary>
     public bool HasEnded(JobEntry job) => EndedJobs.Contains(job.Name);
 
-    /// <summary>
-    /// A hash of what the officer has seen, which changes with each decision and each warning. An approval is valid
-    /// only if the stamp is still the same.
-    /// </summary>
+    /// <summary>Whether an approval of this waiting job would succeed.</summary>
+    public bool MayApproveJob(JobEntry job) =>
+        IsWaiting(job) && Limits is not null && ReadSources(job.Signed.Compiled).FindObstacle() is null;
+
+    /// <summary>Whether the job's result awaits review, and the hospital's copy is the held one.</summary>
+    public bool MayRelease(JobEntry job) =>
+        HeldJobs.Contains(job) && new ResultStore(Node.Data).ComputeHash(job.Name) == job.Held!.Result;
+
+    /// <summary>Whether a refusal could still keep anything of this job from leaving.</summary>
+    public bool MayRefuse(JobEntry job)
+    {
+        // A job with differential privacy can continue after it has released a model.
+        var isOver = HasEnded(job) || !job.Signed.Outline.HasNoise || job.Accepted is not null;
+        var hasLeft = isOver && !job.AwaitsReview && new ResultStore(Node.Data).ComputeHash(job.Name) is not null;
+        return HasApproval && job.Decision is not { IsApproved: false } && !hasLeft;
+    }
+
+    /// <summary>Names what the officer has seen before an approval: the study's history and its warnings.</summary>
     /// <param name="job">The job to decide about; null for the study.</param>
-    public string ComputeStamp(JobEntry? job = null)
+    public string ComputeStamp(JobEntry? job = null) => $"{HistoryStamp}-{HashWarnings(job)}";
+
+    internal string HashWarnings(JobEntry? job)
     {
         var missingSource = job is null ? null : ReadSources(job.Signed.Compiled).FindMissing();
-        var seen =
-            Invariant($"{Study.Decisions.Count} {RequestedVersion.Hash} {job?.Decision?.At:O} {job?.Held?.Result} ")
-            + $"{Candidate?.IsRenewal == true} {missingSource} "
-            + string.Join('\n', ListWarnings());
+        var seen = $"{Candidate?.IsRenewal == true} {missingSource} {string.Join('\n', ListWarnings())}";
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
     }
 
@@ -290,12 +314,36 @@ public sealed record StudyReview(
     /// <inheritdoc cref="FindJob"/>
     public StudyJob Read(string job) => StudyLog.FindJob($"{Plan.Name}.{job}") is { } arrived
         ? Read(arrived)
-        : Reader.ReadJob(RequestedVersion, FindJob(job), job);
+        : Reader.ReadJob(FindVersion(job), FindJob(job), job);
 
-    /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name.</summary>
+    /// <summary>The planned jobs in force, the jobs that have arrived, and those that only a waiting amendment plans.
+    /// </summary>
+    public IEnumerable<StudyJob> ListJobs() => Study.Jobs.Select(Read).Concat(Reader.ReadPlanned(Study.Signed).Known)
+        .Concat(Planned).DistinctBy(job => job.Context.Name);
+
+    /// <param name="job">Without the study's name.</param>
+    public Standing FindState(string job)
+    {
+        var entry = StudyLog.FindJob($"{Plan.Name}.{job}");
+        var version = FindVersion(job).Plan.Version;
+        return entry is null && version > Plan.Version
+            ? new Standing("not approved", $"It is planned only in version {version}, which you have not approved.")
+            : Standing.Find(this, entry);
+    }
+
+    /// <summary>The version in force, unless only a waiting amendment plans this job.</summary>
+    internal SignedStudy FindVersion(string job)
+    {
+        var isKnown = Plan.Jobs.Any(planned => planned.Terms.Name == job)
+            || StudyLog.FindJob($"{Plan.Name}.{job}") is not null;
+        return isKnown ? Study.Signed : RequestedVersion;
+    }
+
+    /// <summary>A job as it is signed. A job that has arrived wins over a planned job of the same name, and the version
+    /// in force wins over an amendment.</summary>
     /// <exception cref="FaultException">FA-7093: the study has no such job.</exception>
     public CompiledJob FindJob(string job) => StudyLog.FindJob($"{Plan.Name}.{job}")?.Signed.Compiled
-        ?? RequestedVersion.Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
+        ?? FindVersion(job).Plan.Jobs.FirstOrDefault(planned => planned.Terms.Name == job)
         ?? throw new FaultException(new Fault(
             JobFaults.UnknownJob, $"The study has no job '{job}'.", Plan.Name, "'study show' lists its jobs."));
 

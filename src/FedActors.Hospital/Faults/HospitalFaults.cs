@@ -162,8 +162,8 @@ public static class HospitalFaults
     /// run <c>fedactors privacy new-population --config NODE.conf --reason TEXT</c>.</remedy>
     public static readonly FaultNumber ScopeChanged = new(8113, ExitCode.Refused);
 
-    /// <summary>The decision could not be applied, and nothing was changed. A colleague has decided or a new version has
-    /// arrived since you read the study, the command does not specify the pending version, the study or job is in a
+    /// <summary>The decision could not be applied, and nothing was changed. A colleague has decided or a new version
+    /// has arrived since you read the study, the command does not specify the pending version, the study or job is in a
     /// state that rules the decision out, or the specified incident or finding does not exist.</summary>
     /// <remedy>Reload the page or run <c>fedactors study show NAME --config NODE.conf</c>, and make your decision
     /// again. The commands that it prints name what you have read, with <c>--study-version</c> and

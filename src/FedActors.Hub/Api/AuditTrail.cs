@@ -29,7 +29,7 @@ public sealed class AuditTrail(StateDatabase database)
         using var connection = Connect();
         using var command = connection.Command(
             "SELECT ticks, person, role, command, object, outcome, id FROM audit_trail "
-                + "WHERE ticks >= @since AND (@person = '' OR person = @person) ORDER BY ticks, id",
+                + "WHERE ticks >= @since AND (@person = '' OR LOWER(person) = LOWER(@person)) ORDER BY ticks, id",
             ("since", since.UtcTicks), ("person", person ?? ""));
         using var rows = command.ExecuteReader();
         var entries = new List<TrailEntry>();

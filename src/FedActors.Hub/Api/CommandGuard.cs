@@ -21,7 +21,11 @@ namespace FedActors.Hub.Api;
 /// <param name="Object">What the command acts on.</param>
 /// <param name="Roles">Who may do it.</param>
 /// <param name="IsJournaled">Whether it changes or exports something. Otherwise only a refusal is journaled.</param>
-public sealed record HubAction(string Command, string Object, ImmutableArray<Role> Roles, bool IsJournaled);
+public sealed record HubAction(string Command, string Object, ImmutableArray<Role> Roles, bool IsJournaled)
+{
+    /// <summary>Whether it pauses or aborts a job. No quota prevents that.</summary>
+    public bool IsStop { get; init; }
+}
 
 /// <summary>
 /// Checks the caller's role and writes the <see cref="AuditTrail"/> for every command, however it reaches the hub.
@@ -46,8 +50,10 @@ public static class CommandGuard
             await WriteWithQuotaAsync(hub, entry with { Outcome = $"refused {refusal.Code}" });
             throw new FaultException(refusal);
         }
+        if (action.IsStop && CountEntry(hub, entry) > UserQuota.MaxEntriesInHour)
+            return await StopBeyondQuotaAsync(hub, entry, run);
         if (action.IsJournaled)
-            await WriteWithQuotaAsync(hub, entry);
+            await (action.IsStop ? WriteAsync(hub, entry) : WriteWithQuotaAsync(hub, entry));
         T result;
         try
         {
@@ -73,7 +79,10 @@ public static class CommandGuard
         Func<IAsyncEnumerable<HubReply>> handle, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var action = new HubAction($"{command.Group} {command.Name}", DescribeArguments(command, request),
-            command.Roles, command.IsChange || command.IsExport);
+            command.Roles, command.IsChange || command.IsExport)
+        {
+            IsStop = request is OperatorRequest.PauseJob or OperatorRequest.AbortJob,
+        };
         IAsyncEnumerator<HubReply>? replies = null;
         try
         {
@@ -138,11 +147,23 @@ public static class CommandGuard
         return refused.Faults[0].Number != JobFaults.HubNotReady;
     }
 
+    // Only a stop that has changed its job is recorded, so a stolen key still cannot fill the trail.
+    private static async Task<T> StopBeyondQuotaAsync<T>(OperatorHub hub, TrailEntry entry, Func<Task<T>> run)
+    {
+        var result = await run();
+        if (result is JobChanged { New: true })
+            await WriteAsync(hub, entry with { Outcome = "accepted" });
+        return result;
+    }
+
+    private static int CountEntry(OperatorHub hub, TrailEntry entry) =>
+        hub.Caller == Caller.Machine ? 0 : hub.IncrementAuditCount(entry);
+
     // Writes an entry unless the caller has exceeded the hourly quota of audit entries. The first excess is recorded as
     // a refusal. Each excess throws, until the hour ends.
     private static async Task WriteWithQuotaAsync(OperatorHub hub, TrailEntry entry)
     {
-        var count = hub.Caller == Caller.Machine ? 0 : hub.IncrementAuditCount(entry);
+        var count = CountEntry(hub, entry);
         if (UserQuota.CheckTrail(entry.Person, count) is not { } fault)
         {
             await WriteAsync(hub, entry);

@@ -59,6 +59,7 @@ public static class HubCommands
             VerifyAudit command => AuditCommands.VerifyAsync(hub, command, cancellationToken),
             ListTrail command => MemberCommands.ListTrailAsync(hub, command, cancellationToken),
             ListMembers command => MemberCommands.ListAsync(hub, command, cancellationToken),
+            ListApplicants => MemberCommands.ListApplicantsAsync(hub),
             PullRequests command => MemberCommands.PullAsync(hub, command, cancellationToken),
             PushMembers command => MemberCommands.PushAsync(hub, command, cancellationToken),
             _ => throw new InvalidOperationException($"The hub has no command for {request.GetType().Name}."),

@@ -126,6 +126,7 @@ internal static class JobCommands
             Name = job.Name,
             SubmittedBy = job.Signed.Author,
             Stage = FormatStage(job.Stage),
+            IsAborting = job.Scheduled.IsToEnd,
             Reason = reason,
             Code = job.Scheduled.Fault?.Code,
             Refused = job.Scheduled.Fault?.Number.IsRefusal() == true,
@@ -145,7 +146,8 @@ internal static class JobCommands
     {
         if (job.Stage != JobStage.Aborted)
             return job.Scheduled.Fault;
-        return new Fault(HubFaults.JobAborted, $"Job '{job.Name}' was aborted: {job.Scheduled.Reason}", "",
+        return new Fault(HubFaults.JobAborted,
+            $"Job '{job.Name}' was aborted: {Sentence.Complete(job.Scheduled.Reason)}", "",
             "To continue from its last committed aggregation, submit the job again.");
     }
 

@@ -10,11 +10,17 @@ using static FedActors.Infrastructure.Commands.OperatorRequest;
 
 namespace FedActors.Hub.Api;
 
-/// <summary>The hub's side of <c>members list|pull|push</c> and <c>audit list</c>.</summary>
+/// <summary>The hub's side of <c>members list|waiting|pull|push</c> and <c>audit list</c>.</summary>
 internal static class MemberCommands
 {
     public static Task<HubReply> ListAsync(OperatorHub hub, ListMembers request, CancellationToken cancellationToken) =>
         Task.FromResult<HubReply>(MembersText.Describe(Require(hub.Identity).Members));
+
+    public static async Task<HubReply> ListApplicantsAsync(OperatorHub hub)
+    {
+        var requests = await CommandGuard.UseDatabaseAsync(hub, Require(hub.Requests).List);
+        return new ApplicantListing([.. requests.Select(request => request.Name)]);
+    }
 
     public static async Task<HubReply> PullAsync(
         OperatorHub hub, PullRequests request, CancellationToken cancellationToken)
@@ -35,7 +41,7 @@ internal static class MemberCommands
     {
         var trail = Require(hub.Trail);
         var since = ParseDay(request.Since);
-        var entries = await CommandGuard.UseDatabaseAsync(hub, () => trail.List(since, request.Person));
+        var entries = await CommandGuard.UseDatabaseAsync(hub, () => trail.List(since, request.Person?.Trim()));
         return new TrailListing(entries);
     }
 

@@ -29,5 +29,5 @@ internal static class Replies
         [.. hospitals.Select(hospital => $"{hospital}")];
 
     public static string ReasonOrDefault(string? reason) =>
-        string.IsNullOrEmpty(reason) ? "No reason given." : UntrustedText.Sanitize(reason);
+        string.IsNullOrEmpty(reason) ? SchedulerState.NoReason : UntrustedText.Sanitize(reason);
 }

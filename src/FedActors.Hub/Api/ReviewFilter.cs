@@ -35,13 +35,13 @@ internal static class ReviewFilter
         : job;
 
     // Any party can name a round in its reason, in any words. So only the fault's number stays. A refusal before the
-    // first round can name none, and the reason for a pause or an abort is a person's own.
+    // first round can name none. Nor does a pause, an abort or an officer's refusal, whose reason is a person's own.
     private static ScheduledJob HideReason(ScheduledJob job, bool hasBegun)
     {
-        const string Advice = "The hub's operator can read the reason, with 'fedactors job show'.";
+        const string Advice = "Ask the hub's operator, who can read the reason.";
         var isOfPerson = job.Fault is null && (job.IsPaused || job.IsToEnd || job.Stage == JobStage.Aborted);
         var isEarly = !hasBegun && job.Fault?.ExitCode is null or ExitCode.Refused or ExitCode.BadInput;
-        if (isOfPerson || isEarly || job.Reason.Length == 0)
+        if (isOfPerson || isEarly || job.Fault?.Number == StudyFaults.ApprovalRefused || job.Reason.Length == 0)
             return job;
         if (job.Fault is null)
             return job with { Reason = $"{RoundText.UnderReview} {Advice}" };

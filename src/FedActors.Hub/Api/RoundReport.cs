@@ -92,7 +92,7 @@ internal static class RoundReport
         var name = job.Name;
         job = Refresh(view, job);
         if (job.Stage == JobStage.Paused)
-            return $"Job {name} is paused. To resume it, run 'job resume {name}'. Reason: {job.Scheduled.Reason}";
+            return $"Job {name} is paused until the hub's operator resumes it. Reason: {job.Scheduled.Reason}";
         if (storage is not null)
             return $"Job {name} is waiting. {storage.What} {storage.Fix}";
         if (job is { Stage: JobStage.Running, HidesRounds: true })
@@ -131,7 +131,7 @@ internal static class RoundReport
             [.. view.Hospitals.Where(hospital => hospital.Suspended is not null)
                 .Select(hospitalView => hospitalView.Hospital)];
         return $"Job {job.Name} is waiting for hospitals: {attached} are connected, but it needs {minimum}{required}."
-            + (suspended.IsEmpty ? "" : $" Suspended until 'hospitals resume': {JoinNames(suspended)}.")
+            + (suspended.IsEmpty ? "" : $" Suspended by the hub's operator: {JoinNames(suspended)}.")
             + (away.RemoveRange(suspended) is [_, ..] others ? $" Offline: {JoinNames(others)}" : "");
     }
 

@@ -192,6 +192,7 @@ internal sealed class CoordinatorMachine : StateMachine
     private JobProtocol.JobRecords DescribeRecords() =>
         new([.. _state.Rounds.Select(round => round.Record)], [.. _state.Failures])
         {
+            CommittedAt = _state.Rounds.LastOrDefault()?.At,
             Progress = [.. _state.Progress, .. _unsavedReports],
             Result = _state.Result?.Result,
         };
@@ -215,7 +216,9 @@ internal sealed class CoordinatorMachine : StateMachine
         job.Witness = job.Witness.Remember(heads);
         _haveExplained.Clear();
         _hospitalsHoldJob = true;
-        Effects.Send(submitter, new JobProtocol.JobStarted(_name, DescribeRecords().Committed) { Ledgers = heads });
+        var records = DescribeRecords();
+        var started = new JobProtocol.JobStarted(_name, records.Committed) { CommittedAt = records.CommittedAt };
+        Effects.Send(submitter, started with { Ledgers = heads });
         Effects.Add(new AllowFiles(_name, FileBytesForTables + FileBytesPerModelByte * start.Job.Outline.ModelBytes));
         Record(_state.CloseAttemptBefore(job.SubmittedAt, Now));
         ResumeFromJournal(job, start.WantsNewestModel);

@@ -35,7 +35,7 @@ internal static class JobFailurePolicy
 
         var refused = failed.Dropped.RemoveAll(drop => !drop.IsRefusal || IsPending(drop));
         if (BreaksQuorum(refused, quorum, participants.Length))
-            return CreateRefusalFault(rules, refused, failed, prefix);
+            return FindOfficersRefusal(refused) ?? CreateRefusalFault(rules, refused, failed, prefix);
 
         // These hospitals have tried twice already.
         var crashed = failed.Dropped.RemoveAll(drop => drop is not { Reason: DropReason.Failed, Number: not null });
@@ -53,6 +53,8 @@ internal static class JobFailurePolicy
             countedFailures.Count(attemptFailed => IsTransientFailure(attemptFailed, quorum, participants.Length));
         if (countedFailures.Count - transientFailures < rules.Attempts && transientFailures < MaxTransientFailures)
             return null;
+        if (FindOfficersRefusal(refused) is { } refusal && failed.Number == SumFaults.ResultHeld)
+            return refusal;
         var isSealed = failed.Dropped.Any(drop => drop.Number == SumFaults.ReasonSealed);
         var number = isSealed ? SumFaults.ReasonSealed : failed.Number;
         return new Fault(number, $"{prefix} {failed.Reason}", GetSettingKey(failed.Number), ResubmitAdvice);
@@ -94,6 +96,18 @@ internal static class JobFailurePolicy
             return false;
         return invited - lost.Length < quorum.CountNeeded(invited)
             || lost.Any(drop => quorum.Participation.Require.Contains(drop.Hospital));
+    }
+
+    // It quotes every officer, and names no round. So the researchers may read it while the job is under review.
+    private static Fault? FindOfficersRefusal(ImmutableArray<Dropout> refused)
+    {
+        var code = $"{StudyFaults.ApprovalRefused.Code()}: ";
+        var reasons = refused.Where(drop => drop.Number == StudyFaults.ApprovalRefused)
+            .GroupBy(drop => drop.Detail.Replace(code, "", StringComparison.Ordinal))
+            .Select(drops => $"{FormatNames([.. drops])}: {Sentence.Complete(drops.Key)}").ToList();
+        return reasons.Count == 0
+            ? null
+            : new Fault(StudyFaults.ApprovalRefused, string.Join(' ', reasons), "", JobApprovals.WithoutThem);
     }
 
     // Reports only one hospital's reason. A refusal by policy or ledger comes first, because it needs a person.

@@ -61,6 +61,9 @@ public static class JobProtocol
     public sealed record JobRecords(
         ImmutableArray<CommittedSum> Committed, ImmutableArray<FederationEvent.AttemptFailed> Failures) : IJobMessage
     {
+        /// <summary>When the last round was committed; null before the first.</summary>
+        public DateTimeOffset? CommittedAt { get; init; }
+
         /// <summary>What hospitals have written to the job's researchers, oldest first.</summary>
         public ImmutableArray<EncryptedProgress> Progress { get; init; } = [];
 
@@ -87,6 +90,9 @@ public static class JobProtocol
     /// rounds it already has.</summary>
     public sealed record JobStarted(string Job, ImmutableArray<CommittedSum> Committed) : IJobMessage
     {
+        /// <inheritdoc cref="JobRecords.CommittedAt"/>
+        public DateTimeOffset? CommittedAt { get; init; }
+
         /// <summary>The newest heads of privacy ledgers in the job's journal.</summary>
         public ImmutableArray<SignedLedgerHead> Ledgers { get; init; } = [];
     }

@@ -278,7 +278,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         switch (report)
         {
             case JobProtocol.JobRecords records when sender == _coordinator:
-                _progress ??= JobPace.Replay(records.Committed, Now);
+                _progress ??= JobPace.Replay(records.Committed, records.CommittedAt ?? Now);
                 break;
             case var _ when sender == _coordinator && _phase == Phase.Running:
                 Effects.Send(scheduler.Follower, report);
@@ -306,7 +306,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         {
             case JobProtocol.JobStarted started:
                 scheduler.Witness(started.Ledgers);
-                _progress = JobPace.Replay(started.Committed, Now);
+                _progress = JobPace.Replay(started.Committed, started.CommittedAt ?? Now);
                 if (!started.Committed.IsEmpty)
                     Effects.Info("Resumed job {Job} after aggregation {Round}, with FedActors {Version} at the hub",
                         name, started.Committed.Length, SoftwareVersion.Text);

@@ -5,13 +5,14 @@ namespace FedActors.Hub.Scheduling;
 
 /// <summary>A job's progress and average time per round.</summary>
 /// <param name="Committed">Number of committed training iterations.</param>
-/// <param name="Since">When the last round was committed, or when the job began or continued.</param>
+/// <param name="Since">When the last round was committed, or else when the job began.</param>
 /// <param name="PerRound">Average time for a round. Newer rounds count more. Zero before the first round.</param>
 public sealed record JobPace(int Committed, DateTimeOffset Since, TimeSpan PerRound)
 {
-    /// <summary>The progress of a job that continues now, after these rounds.</summary>
-    public static JobPace Replay(ImmutableArray<CommittedSum> committed, DateTimeOffset now) =>
-        committed.Aggregate(new JobPace(0, now, TimeSpan.Zero), (progress, record) => progress.After(record, now));
+    /// <summary>The progress of a job after these rounds.</summary>
+    /// <param name="since">See <see cref="Since"/>.</param>
+    public static JobPace Replay(ImmutableArray<CommittedSum> committed, DateTimeOffset since) =>
+        committed.Aggregate(new JobPace(0, since, TimeSpan.Zero), (progress, record) => progress.After(record, since));
 
     /// <summary>Counts only rounds that improve the model, as <c>training.rounds</c> does.</summary>
     public JobPace After(CommittedSum record, DateTimeOffset now)

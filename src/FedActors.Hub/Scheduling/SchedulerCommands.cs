@@ -137,8 +137,9 @@ internal sealed class SchedulerCommands(SchedulerMachine scheduler)
 
     private void OnPause(Pause pause, Peer sender)
     {
+        var wasPaused = State.Find(pause.Job)!.IsPaused;
         var decision = State.DecidePause(pause.Job, pause.Reason, Now);
-        if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender))
+        if (!TryChange(decision, pause.Job, "There is nothing to pause.", sender) || wasPaused)
             return;
         Effects.Warn("Paused job {Job} until it is resumed: {Reason}", pause.Job, pause.Reason);
         scheduler.Queue[pause.Job].Interrupt($"An operator paused the job: {pause.Reason}");

@@ -6,6 +6,7 @@ using FedActors.Protocol.Machines;
 using FedActors.Protocol.Messages;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
+using FedActors.Protocol.Text;
 
 namespace FedActors.Hub.Scheduling;
 
@@ -80,6 +81,9 @@ public sealed record ScheduledJob(
 /// <summary>A hub's jobs, in the order in which their files were first submitted.</summary>
 internal sealed record SchedulerState
 {
+    /// <summary>Stands for the reason that a person has left out.</summary>
+    public const string NoReason = "No reason given.";
+
     public static SchedulerState Empty { get; } = new();
 
     public ImmutableList<ScheduledJob> Jobs { get; private init; } = [];
@@ -214,13 +218,15 @@ internal sealed record SchedulerState
         var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' has ended: {endedJob.Stage}."),
     };
 
-    /// <summary>Pauses a job. If it is already paused, the command succeeds without an event.</summary>
+    /// <summary>Pauses a job. A second pause only adds its reason, if that is new.</summary>
     public Decision<SchedulerEvent> DecidePause(string job, string reason, DateTimeOffset now) => Find(job) switch
     {
         null => Decision<SchedulerEvent>.Reject($"There is no job '{job}'."),
         { Stage: JobStage.Waiting, IsToEnd: true } =>
             Decision<SchedulerEvent>.Reject($"The job '{job}' is about to end."),
-        { Stage: JobStage.Waiting, IsPaused: true } => Decision<SchedulerEvent>.Accept(),
+        { Stage: JobStage.Waiting, IsPaused: true } paused => AddReason(paused.Reason, reason) is { } both
+            ? Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobPaused(now, job, both))
+            : Decision<SchedulerEvent>.Accept(),
         { Stage: JobStage.Waiting } => Decision<SchedulerEvent>.Accept(new SchedulerEvent.JobPaused(now, job, reason)),
         var endedJob => Decision<SchedulerEvent>.Reject($"The job '{job}' has ended: {endedJob.Stage}."),
     };
@@ -315,6 +321,14 @@ internal sealed record SchedulerState
         SchedulerEvent.SchedulerSnapshot e when Jobs.IsEmpty => Restore(e),
         _ => MarkJob(@event),
     };
+
+    // Null if the reason adds nothing, or if there is no room for it.
+    private static string? AddReason(string known, string reason)
+    {
+        var both = known == NoReason ? reason : $"{Sentence.Complete(known)} {reason}";
+        var isNew = reason != NoReason && !known.Contains(reason, StringComparison.Ordinal);
+        return isNew && both.Length <= UntrustedText.MaxLength ? both : null;
+    }
 
     private SchedulerState MarkJob(SchedulerEvent @event) => @event switch
     {

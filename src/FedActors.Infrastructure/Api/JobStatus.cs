@@ -14,6 +14,11 @@ public record JobStatus : HubReply
     /// <summary>One of waiting, running, paused, done, failed and aborted.</summary>
     public required string Stage { get; init; }
 
+    /// <summary>Whether someone has aborted the job, and the hub is still closing it.</summary>
+    [JsonPropertyName("aborting")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsAborting { get; init; }
+
     /// <summary>Why the job waits, or how it ended.</summary>
     public required string Reason { get; init; }
 
@@ -56,6 +61,10 @@ public record JobStatus : HubReply
 
     [JsonIgnore]
     public string Study => Name.Split('.')[0];
+
+    /// <summary>The word that every page and command shows for the job.</summary>
+    [JsonIgnore]
+    public string State => IsAborting && !IsOver ? "aborting" : Stage;
 
     [JsonIgnore]
     public bool IsDone => Stage == "done";

@@ -30,14 +30,14 @@ internal static class JobStatusText
         if (listing.Jobs.IsEmpty)
             return "There are no jobs.";
         var rows = listing.Jobs.Select(string[] (job) =>
-            [job.Name, job.Stage, DescribeProgress(job, now),
+            [job.Name, job.State, DescribeProgress(job, now),
                 Invariant($"{job.SubmittedAt:u}"), job.SubmittedBy, job.Reason]);
         return TerminalTable.Of(["JOB", "STAGE", "PROGRESS", "SUBMITTED", "BY", "REASON"], rows);
     }
 
     public static IEnumerable<string?> ListLines(JobDetails job)
     {
-        yield return $"Job {job.Name}: {job.Stage}";
+        yield return $"Job {job.Name}: {job.State}";
         yield return job.Reason;
         yield return job.Result?.Describe();
         yield return Invariant($"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}");
@@ -69,7 +69,7 @@ internal static class JobStatusText
             return "";
         var perRound = job.SecondsPerRound is { } seconds ? $", {TimeText.WriteDuration(seconds)} per round" : "";
         var ofTotal = job.Exact || job.Stage == "done" ? "" : $" of at most {job.Rounds}";
-        if (job.Stage == "running" && committed < job.Rounds)
+        if (job.State == "running" && committed < job.Rounds)
             return $"training round {committed + 1}{ofTotal} for "
                 + $"{TimeText.WriteDuration((now - since).TotalSeconds)}{perRound}";
         return $"{committed}{ofTotal} training rounds{perRound}";

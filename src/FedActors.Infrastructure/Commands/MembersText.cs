@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using FedActors.Infrastructure.Api;
 using FedActors.Infrastructure.Hocon;
@@ -30,9 +31,9 @@ public static class MembersText
         .. list.Revoked.Select(revocation => $"A key of {revocation.Name} was revoked on {Day(revocation.At)}."),
     ];
 
-    internal static string Write(RequestListing listing) => listing.Requests.IsEmpty
+    internal static string ListApplicants(ImmutableArray<string> names) => names.IsEmpty
         ? "No join requests are pending."
-        : TerminalTable.Of(["NAME"], listing.Requests.Select(joinRequest => new[] { joinRequest.Name }));
+        : TerminalTable.Of(["NAME"], names.Select(name => new[] { name }));
 
     internal static string Write(MembersPushed pushed) => pushed.New
         ? $"The hub now uses version {pushed.Version} of the members file. Members will fetch it automatically."

@@ -76,6 +76,8 @@ public abstract record OperatorRequest
 
     public sealed record ListMembers : OperatorRequest;
 
+    public sealed record ListApplicants : OperatorRequest;
+
     public sealed record PullRequests : OperatorRequest;
 
     /// <param name="File">The text of the members file.</param>

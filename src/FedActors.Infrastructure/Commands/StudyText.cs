@@ -104,7 +104,7 @@ public static class StudyText
         foreach (var line in ListBudgets(study.ListBudgets()))
             yield return line;
         var stages = study.Jobs.Select(string[] (job) =>
-            [job.Name, job.Stage, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);
+            [job.Name, job.State, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);
         if (!study.Jobs.IsEmpty)
             yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
     }

@@ -8,6 +8,7 @@ using FedActors.Infrastructure.Monitoring;
 using FedActors.Learning.Networks;
 using FedActors.Node.Configuration;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Text;
 using FedActors.Runners.Networks;
 using FedActors.Runners.Patients;
 using FedActors.Runners.Processes;
@@ -21,8 +22,8 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
     public async Task CheckAsync(HospitalOptions hospital, DatasetLoader loadDatasets, bool isRunning)
     {
         var patients = CheckDatasets(loadDatasets);
-        var studyLog = report.Check(
-            "studies", new StudyLogFile(options.Data).ReadOrThrow, read => $"{read.Studies.Count()} have arrived");
+        var studyLog = report.Check("studies", new StudyLogFile(options.Data).ReadOrThrow,
+            read => NumberText.Plural(read.Studies.Count(), "has arrived", "have arrived"));
         foreach (var study in studyLog?.Studies ?? [])
             CheckStudy(study);
         if (studyLog is not null)
@@ -40,8 +41,11 @@ internal sealed class HospitalDiagnostics(DoctorReport report, NodeOptions optio
         else
             report.Add(
                 "privacy", "no policy and no ledger, so the hospital declines every job with differential privacy");
-        report.Check(
-            "disclosure log", () => $"intact, {new ReleaseFile(options.Data, clock).Verify(_ => { }).Entries} entries");
+        report.Check("disclosure log", () =>
+        {
+            var head = new ReleaseFile(options.Data, clock).Verify(_ => { });
+            return $"intact, {NumberText.Plural(head.Entries, "entry", "entries")}";
+        });
     }
 
     private LoadedDatasets? CheckDatasets(DatasetLoader loadDatasets)

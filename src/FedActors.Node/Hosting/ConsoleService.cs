@@ -1,5 +1,7 @@
+using System.Globalization;
 using FedActors.Hospital.Admin.Consoles;
 using FedActors.Infrastructure.Membership;
+using FedActors.Infrastructure.Storage;
 using FedActors.Node.Configuration;
 using FedActors.Node.Logins;
 using FedActors.Protocol.Faults;
@@ -16,6 +18,8 @@ internal sealed class ConsoleService(
 {
     private readonly List<ConsoleServer> _servers = [];
 
+    private string LastPortFile => Path.Combine(node.Data, "console-port");
+
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var options = node.Hospital!.Console;
@@ -23,9 +27,12 @@ internal sealed class ConsoleService(
         await TryAsync(async () =>
         {
             links.Announce(null);
-            if (options.Port is { } port)
-                links.Announce(
-                    (await OpenAsync(new OneTimeLinkLogin(port, links.Redeem, options.LoginLifetime))).Address);
+            if (options.Port is not { } port)
+                return;
+            var server = await OpenLoopbackAsync(
+                port, chosen => new OneTimeLinkLogin(chosen, links.Redeem, options.LoginLifetime));
+            links.Announce(server.Address);
+            PrivateFile.WriteAllText(LastPortFile, Invariant($"{server.Address.Port}"));
         });
         if (options.Intranet is not { } intranet)
             return;
@@ -43,6 +50,22 @@ internal sealed class ConsoleService(
         foreach (var server in _servers)
             await server.DisposeAsync();
         _servers.Clear();
+    }
+
+    // An automatic port stays the same while it is free. A page that was open during a restart then gets an answer.
+    private async Task<ConsoleServer> OpenLoopbackAsync(int port, Func<int, ConsoleLogin> createLogin)
+    {
+        var lastPort = port == 0 && File.Exists(LastPortFile) ? await File.ReadAllTextAsync(LastPortFile) : null;
+        if (!ushort.TryParse(lastPort, CultureInfo.InvariantCulture, out var preferred))
+            return await OpenAsync(createLogin(port));
+        try
+        {
+            return await OpenAsync(createLogin(preferred));
+        }
+        catch (FaultException)
+        {
+            return await OpenAsync(createLogin(port));
+        }
     }
 
     private async Task<ConsoleServer> OpenAsync(ConsoleLogin login)

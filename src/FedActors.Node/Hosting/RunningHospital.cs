@@ -27,15 +27,15 @@ internal sealed class RunningHospital(
 
     public HospitalPrivacyOptions? Privacy => role.Privacy;
 
-    public ImmutableArray<CheckedDataset> Datasets => role.Datasets;
+    public LastCheck Datasets { get; private set; } = new(clock.GetUtcNow(), role.Datasets);
 
     public HubConnectivity Connectivity => role.Connectivity;
 
-    public async Task<ImmutableArray<CheckedDataset>> CheckDatasetsAsync(HospitalNode node)
+    public async Task CheckDatasetsAsync(HospitalNode node)
     {
         var loaded = HospitalPatients.Load(node, loadDatasets).Loaded;
         await loaded.Data.DisposeAsync();
-        return loaded.Datasets;
+        Datasets = new LastCheck(clock.GetUtcNow(), loaded.Datasets);
     }
 
     public Task<ImmutableArray<Fault>> CheckHealthAsync(CancellationToken cancellationToken) =>

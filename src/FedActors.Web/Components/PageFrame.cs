@@ -15,6 +15,18 @@ public sealed record PageFrame(string Site, string Title, Type Page, object View
     /// <summary>The first part of the page's path.</summary>
     public string Section { get; init; } = "";
 
+    /// <summary>The page's own path, from <see cref="Root"/>.</summary>
+    public string Path { get; init; } = "";
+
+    /// <summary>The <see cref="Path"/> of the page whose form this page answers; null if it answers none.</summary>
+    public string? FormPage { get; init; }
+
+    /// <summary>What the person's last form has done; null if this page follows no form.</summary>
+    public string? Confirmation { get; init; }
+
+    /// <summary>Whether this is an error page that loads itself again until the error is over.</summary>
+    public bool Retries { get; init; }
+
     /// <summary>Proves that a form comes from this login.</summary>
     public string FormToken { get; init; } = "";
 

@@ -2,8 +2,12 @@
 "use strict";
 
 const PAUSE_MS = 1500;
+const REFUSED_PAUSE_MS = 60000;
 const TIMEOUT_MS = 15000;
 const LIVE_STATES = "[data-live] .badge.busy, [data-live] .federation .state";
+const HUB_AWAY = "The hub is not responding. The page will recover when it is back.";
+const LOGGED_OUT = "Your session has ended. Reload the page to see how to log in again.";
+const REFUSED = "Reload it to see why.";
 const NO_ANSWER = "The node or program that serves it is not responding. If it has restarted, open a new login link.";
 
 // Each load has other form tokens, and the old ones stay valid.
@@ -16,28 +20,38 @@ function isInUse(part) {
   return isTyping || isSelecting || part.querySelector("details[open]") !== null;
 }
 
+// A decision's form keeps the stamp of what its reader has seen. It can appear or disappear, but it never changes.
+const keepsStamp = (part, fresh) =>
+  part.dataset.live === "stamped" && part.querySelector("form") !== null && fresh.querySelector("form") !== null;
+
+const describeControl = control => withoutTokens(control.closest("form, details") ?? control);
+
 function replace(part, fresh) {
   const listStops = () => [...part.querySelectorAll("a, button, summary, [tabindex]")];
   const focused = listStops().indexOf(document.activeElement);
+  const control = describeControl(document.activeElement);
   const scrolled = [...part.querySelectorAll(".wide")].map(table => table.scrollLeft);
   part.replaceChildren(...fresh.childNodes);
   part.querySelectorAll(".wide").forEach((table, index) => { table.scrollLeft = scrolled[index] ?? 0; });
   // Focus must never jump to a button that was not there before.
-  if (listStops()[focused]?.matches("a, [tabindex]"))
-    listStops()[focused].focus({ preventScroll: true });
+  const stop = listStops()[focused];
+  if (stop && (stop.matches("a, [tabindex]") || describeControl(stop) === control))
+    stop.focus({ preventScroll: true });
 }
+
+const load = () =>
+  fetch(location.href, { headers: { "X-Refresh": "1" }, redirect: "manual", signal: AbortSignal.timeout(TIMEOUT_MS) });
 
 // Returns why the page cannot be updated, or nothing.
 async function refresh() {
-  const answer = await fetch(location.href, { redirect: "manual", signal: AbortSignal.timeout(TIMEOUT_MS) });
-  if (answer.status === 503)
-    return "The hub is not responding. The page will recover when it is back.";
+  const answer = await load();
   if (!answer.ok)
-    return "Reload it to see why.";
+    return { 503: HUB_AWAY, 401: LOGGED_OUT }[answer.status] ?? REFUSED;
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+  page.getElementById(location.hash.slice(1))?.classList.add("target");
   for (const part of document.querySelectorAll("[data-live]")) {
     const fresh = page.getElementById(part.id);
-    if (fresh && !isInUse(part) && withoutTokens(fresh) !== withoutTokens(part))
+    if (fresh && !isInUse(part) && !keepsStamp(part, fresh) && withoutTokens(fresh) !== withoutTokens(part))
       replace(part, fresh);
   }
 }
@@ -53,12 +67,24 @@ function showProblem(problem) {
     document.querySelectorAll(LIVE_STATES).forEach(state => { state.textContent = "unknown"; });
 }
 
+// The hub audits each refusal, so a refused page tries again only rarely.
 async function follow() {
-  if (!document.hidden)
-    showProblem(await refresh().catch(() => NO_ANSWER));
-  setTimeout(follow, PAUSE_MS);
+  const problem = document.hidden ? null : await refresh().catch(() => NO_ANSWER);
+  if (problem !== null)
+    showProblem(problem);
+  setTimeout(follow, problem === REFUSED ? REFUSED_PAUSE_MS : PAUSE_MS);
+}
+
+async function retry() {
+  const status = await load().then(answer => answer.status, () => 503);
+  if (status === 503)
+    setTimeout(retry, PAUSE_MS);
+  else
+    location.reload();
 }
 
 // A part with data-live="rides" is no reason to load the page again.
 if (document.querySelector("[data-live='']"))
   setTimeout(follow, PAUSE_MS);
+if (document.getElementById("retries"))
+  setTimeout(retry, PAUSE_MS);

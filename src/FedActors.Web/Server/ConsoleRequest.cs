@@ -9,6 +9,7 @@ using FedActors.Tables.Patients;
 using FedActors.Web.Components;
 using Microsoft.AspNetCore.Antiforgery;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FedActors.Web.Server;
@@ -24,8 +25,7 @@ public sealed class ConsoleRequest(HttpContext context)
         + $"{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(EmbeddedFiles.Read("report.css"))))}'";
 
     public static Fault UnknownPage { get; } = new(
-        ConsoleFaults.PageUnknown, "There is no such page.", "",
-            "Start from the link that 'fedactors console' prints.");
+        ConsoleFaults.PageUnknown, "There is no such page.", "", "Check the address, or start from the home page.");
 
     /// <summary>The name of the person who has logged in.</summary>
     public string Person => context.User.Identity!.Name!;
@@ -60,6 +60,11 @@ public sealed class ConsoleRequest(HttpContext context)
                 FormToken = services.GetRequiredService<IAntiforgery>().GetAndStoreTokens(context).RequestToken!,
                 Alarm = console.Alarm,
                 Footnote = console.Footnote,
+                Path = context.Request.Path.ToUriComponent().TrimStart('/'),
+                Confirmation = status == StatusCodes.Status200OK ? new Confirmations(context).Take() : null,
+                Retries = status == StatusCodes.Status503ServiceUnavailable
+                    && HttpMethods.IsGet(context.Request.Method),
+                FormPage = context.Features.Get<IFormFeature>()?.Form?["page"],
             };
         }
         return SendHtml(PageRenderer.Render<Shell>(frame), status);
@@ -74,7 +79,13 @@ public sealed class ConsoleRequest(HttpContext context)
 
     /// <summary>Redirects after a form post, so that reloading the next page does not post the form again.</summary>
     /// <param name="path">Relative to the console's root, and already escaped.</param>
-    public IResult RedirectTo(string path) => Results.LocalRedirect($"{context.Request.PathBase}/{path}");
+    /// <param name="confirmation">What the form has done. The next page shows it once.</param>
+    public IResult RedirectTo(string path, string? confirmation = null)
+    {
+        if (confirmation is not null)
+            new Confirmations(context).Keep(confirmation);
+        return Results.LocalRedirect($"{context.Request.PathBase}/{path}");
+    }
 
     internal Task WriteErrorPageAsync(FaultException refused)
     {

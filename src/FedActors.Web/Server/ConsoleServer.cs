@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Security.Claims;
 using FedActors.Protocol.Faults;
 using FedActors.Reports.Layout;
+using FedActors.Web.Components;
 using Microsoft.AspNetCore.Antiforgery;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.Cookies;
@@ -26,6 +27,8 @@ public sealed class ConsoleServer : IAsyncDisposable
         "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
         + "form-action 'self'; base-uri 'self'; frame-ancestors 'none'";
 
+    private const string Style = "/style.css", Script = "/live.js";
+
     private const int MaxFormLength = 16 << 10;
 
     private readonly WebApplication _app;
@@ -46,9 +49,8 @@ public sealed class ConsoleServer : IAsyncDisposable
         _app = builder.Build();
         _app.Use(GuardAsync).UseRouting().UseAuthentication().Use(RequireLoginAsync);
         var assets = typeof(ConsoleServer).Assembly;
-        MapAsset(
-            "/style.css", "text/css", EmbeddedFiles.Read("report.css") + EmbeddedFiles.Read("console.css", assets));
-        MapAsset("/live.js", "text/javascript", EmbeddedFiles.Read("live.js", assets));
+        MapAsset(Style, "text/css", EmbeddedFiles.Read("report.css") + EmbeddedFiles.Read("console.css", assets));
+        MapAsset(Script, "text/javascript", EmbeddedFiles.Read("live.js", assets));
         _app.MapPost("/logout", LogOutAsync);
         login.MapLogin(_app);
         console.MapPages(_app);
@@ -83,6 +85,7 @@ public sealed class ConsoleServer : IAsyncDisposable
     private void AddServices(IServiceCollection services)
     {
         services.AddRouting().AddSingleton<IHostLifetime, NoSignals>();
+        services.Configure<RouteHandlerOptions>(handlers => handlers.ThrowOnBadRequest = true);
         services.AddDataProtection().UseEphemeralDataProtectionProvider();
         // The key ring would be created in the user's home folder when the server starts, although nothing uses it.
         foreach (var unused in services.Where(service => service.ServiceType == typeof(IHostedService)
@@ -118,17 +121,26 @@ public sealed class ConsoleServer : IAsyncDisposable
         headers.CacheControl = "no-store";
         headers["Referrer-Policy"] = "no-referrer";
         var request = context.Request;
-        if (!_login.AcceptsHost(request.Host.Host) || !request.Path.StartsWithSegments(_login.Root, out var rest))
+        if (!_login.AcceptsHost(request.Host.Host))
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
             await context.Response.WriteAsync($"{ConsoleRequest.UnknownPage}\n");
             return;
         }
-        request.PathBase = _login.Root;
-        request.Path = rest;
+        // A page from before a restart has another root. Its answer is styled, but must not reveal today's root.
+        var isInside = request.Path.StartsWithSegments(_login.Root, out var rest);
+        if (isInside)
+            (request.PathBase, request.Path) = (_login.Root, rest);
         try
         {
-            await next(context);
+            if (isInside || request.Path.Value is Style or Script)
+                await next(context);
+            else
+                await _login.AskForLoginAsync(context);
+        }
+        catch (BadHttpRequestException)
+        {
+            await new ConsoleRequest(context).WriteErrorPageAsync(new FaultException(ConsoleRequest.UnknownPage));
         }
         catch (FaultException refused)
         {
@@ -164,8 +176,8 @@ public sealed class ConsoleServer : IAsyncDisposable
     {
         await context.SignOutAsync();
         context.User = new ClaimsPrincipal();
-        throw new FaultException(new Fault(
-            ConsoleFaults.LoginNeeded, "You have logged out.", "", "You can close this window."));
+        await new ConsoleRequest(context).Show<Farewell>("You have logged out", "You can close this window.")
+            .ExecuteAsync(context);
     }
 
     // The program around the console handles Ctrl+C.

@@ -29,7 +29,8 @@ public sealed class OneTimeLinkLogin(int port, Func<string, string?> redeem, Tim
     protected internal override void MapLogin(IEndpointRouteBuilder routes) =>
         routes.MapGet("/login/{code}", LogInAsync).AllowAnonymous();
 
-    protected internal override Task AskForLoginAsync(HttpContext context) => throw Refuse("Your login has expired.");
+    protected internal override Task AskForLoginAsync(HttpContext context) =>
+        throw Refuse("Your session has ended, because it has expired or the console was restarted.");
 
     private async Task<IResult> LogInAsync(string code, HttpContext context, ConsoleRequest request)
     {

@@ -150,7 +150,7 @@ public sealed class TrueStory : IAsyncDisposable
 
         // Only a new folder draws a new key.
         _scenes.RemoveAt(_scenes.Count - 1);
-        await PlayAsync(Operator, "members pull ~/out/requests.json", "GET /members");
+        await PlayAsync(Operator, "members waiting", "members pull ~/out/requests.json", "GET /members");
         office.Admit([new IdentityFolder(desk.IdentityFolder).ReadRequest()]);
         _desks[Operator].Write(
             "members.json", office.Issue(TimeSpan.FromDays(CertificateAuthority.DefaultValidityDays)));

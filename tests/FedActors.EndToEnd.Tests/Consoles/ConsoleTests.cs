@@ -1,4 +1,5 @@
 using FedActors.Protocol.Identity;
+using Microsoft.Playwright;
 
 namespace FedActors.EndToEnd.Tests.Consoles;
 
@@ -37,7 +38,8 @@ public sealed class ConsoleTests : StudyFixture
 
         var released = CountReleases("paris");
         Federation.Brake.Release();
-        await officer.SeeAsync("by Ada on");
+        await officer.SeeAsync("Ada withdrew from the study on");
+        await officer.SeeAsync("It was stopped by your withdrawal");
         await researcher.Locator("#stage").GetByText("failed").WaitForAsync();
         // A trainer may have been writing its entry. The node then keeps that vector.
         Assert.That(CountReleases("paris"), Is.InRange(released, released + 1));
@@ -50,7 +52,7 @@ public sealed class ConsoleTests : StudyFixture
 
     [Test]
     [Category(Needs.Browser)]
-    public async Task A_cell_explains_a_missing_hospital_and_each_page_says_when_the_hub_is_unreachable()
+    public async Task A_job_is_followed_paused_and_aborted_and_its_pages_recover_from_a_lost_hub()
     {
         StudyHospitals = ["berlin", "madrid", "milan", "paris", "rome"];
         await using var browser = await Chromium.StartAsync();
@@ -66,7 +68,8 @@ public sealed class ConsoleTests : StudyFixture
         Research($"job submit {In("long.conf")} --study trial");
         var job = $"{new Uri(link, "../jobs/trial.long")}";
         await page.GotoAsync(job);
-        await page.SeeAsync("Hospitals present");
+        await page.SeeAsync("Hospitals in the last aggregation");
+        Assert.That(Ask($"audit list --person olga --identity {audrey}")["entries"]!.AsArray(), Is.Empty);
         await page.FollowAsync("Members");
 
         await page.ConfirmAsync("Suspend", "Maintenance.");
@@ -76,26 +79,28 @@ public sealed class ConsoleTests : StudyFixture
         await page.GotoAsync(job);
         var cell = page.GetByLabel("Why berlin is missing").Last;
         await cell.WaitForAsync();
+        await cell.ClickAsync();
+        Assert.That(await page.InnerTextAsync("li:target, li.target"), Does.StartWith("berlin, "));
+        Assert.That(page.Url, Does.Not.Contain("until"));
+        await page.ConfirmByTabAsync("Pause", "An audit");
+        await page.SeeAsync("is paused until the hub's operator resumes it. Reason: An audit");
+        var committed = Research("job show long")["since"]!.GetValue<DateTimeOffset>();
+        await RecoverFromLostHubAsync(browser, page, menu);
+        await page.GotoAsync(job);
+        Assert.That(() => Research("job show long")["since"]?.GetValue<DateTimeOffset>(),
+            Is.LessThanOrEqualTo(committed).After(60_000, 50));
         await page.ConfirmAsync("Abort", "Berlin is away.");
         await page.GetByText("aborted", new() { Exact = true }).WaitForAsync();
-        await cell.ClickAsync();
-        Assert.That(await page.InnerTextAsync("li:target"), Does.StartWith("berlin, "));
         await browser.InspectAsync(page, "operator-job");
+        await GetLastModelAsync(browser);
         using var audit = Serve(audrey, out link);
         var auditor = await browser.OpenAsync(link);
         await auditor.FollowAsync("Audit log");
+        await auditor.GetByLabel("Person").FillAsync("OLGA");
+        await auditor.SubmitAsync("Filter");
         await auditor.Locator("tr", new() { HasText = "olga" }).GetByText("job abort").First.WaitForAsync();
         await browser.InspectAsync(auditor, "auditor");
-
-        await Federation.StopAsync("hub");
-
-        await page.SeeAsync("This page is out of date. The hub is not responding.");
-        foreach (var item in menu)
-        {
-            await page.FollowAsync(item);
-            Assert.That(await page.InnerTextAsync("h1"), Is.EqualTo("The hub is unreachable"), item);
-        }
-        await browser.InspectAsync(page, "unreachable");
+        Assert.That(Ask($"audit list --person audrey --identity {audrey}")["entries"]!.AsArray(), Is.Empty);
     }
 
     [Test]
@@ -206,6 +211,38 @@ public sealed class ConsoleTests : StudyFixture
 
         await officer.ApproveAsync(await officer.GetAsync("studies/trial/approval"), "studies/trial/approve");
         Assert.That(ListAnswers, Is.EqualTo("pending pending approved").After(60_000, 50));
+    }
+
+    private async Task RecoverFromLostHubAsync(Chromium browser, IPage page, IReadOnlyList<string> menu)
+    {
+        await Federation.StopAsync("hub");
+        await page.SeeAsync("This page is out of date. The hub is not responding.");
+        foreach (var item in menu)
+        {
+            await page.FollowAsync(item);
+            Assert.That(await page.InnerTextAsync("h1"), Is.EqualTo("The hub is unreachable"), item);
+        }
+        await browser.InspectAsync(page, "unreachable");
+
+        await Federation.StartHub("");
+
+        await page.GetByRole(AriaRole.Heading, new() { Name = menu[^1], Level = 1 }).WaitForAsync();
+    }
+
+    private async Task GetLastModelAsync(Chromium browser)
+    {
+        Federation.Brake.Release();
+        Assert.That(() => Research("hospitals list")["hospitals"]!.AsArray().Count(one => (bool)one!["attached"]!),
+            Is.EqualTo(4).After(60_000, 50));
+        using var console = Serve(Office.Researcher, out var link);
+        var page = await browser.OpenAsync(link);
+        await page.FollowAsync("trial.long");
+        await browser.InspectAsync(page, "aborted-job");
+
+        await page.SubmitAsync("Get the last model");
+
+        await page.SeeAsync("Download result and signatures");
+        await browser.InspectAsync(page, "last-model");
     }
 
     // Names what this person gets.

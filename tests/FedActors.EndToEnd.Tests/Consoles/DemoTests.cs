@@ -61,7 +61,7 @@ public sealed class DemoTests
         await officer.PdfAsync(new() { Path = Chromium.Locate("demo-approval.pdf"), Format = "A4" });
         await officer.EmulateMediaAsync(new() { Media = Media.Screen });
         await officer.SubmitAsync("Approve");
-        await officer.SeeAsync("by visitor on");
+        await officer.SeeAsync("visitor approved version 1");
     }
 
     // The hub's pauses keep the job running for more than half a minute, and madrid stays down for ten seconds.

@@ -73,10 +73,36 @@ public sealed class OperatorHubTests : ActorTest
         Task<bool> ExportAsync(OperatorHub by) => CommandGuard.RunAsync(by, export, () => Task.FromResult(true));
     }
 
-    private (OperatorHub Hub, IActorRef Scheduler) StartHub(JobStage stage, Fault? fault)
+    [Test]
+    public async Task A_used_up_quota_blocks_no_pause_no_abort_and_no_list()
+    {
+        var hub = StartHub(JobStage.Running, fault: null).Hub with { Caller = new Caller("olga", Role.Operator) };
+        hub = hub with { Clock = new FakeTimeProvider() };
+        var export = new HubAction("members pull", "", [Role.Operator], IsJournaled: true);
+        for (var entry = 0; entry < UserQuota.MaxEntriesInHour; entry++)
+            await CommandGuard.RunAsync(hub, export, () => Task.FromResult(true));
+
+        var refused = Assert.ThrowsAsync<FaultException>(() => Text(hub, new OperatorRequest.ResumeJob("small")))!;
+
+        Assert.That(refused.Faults.Single().Number, Is.EqualTo(HubFaults.QuotaReached));
+        Assert.That(await Text(hub, new OperatorRequest.PauseJob("small")), Does.Contain("will pause"));
+        Assert.That(await Text(hub, new OperatorRequest.AbortJob("small")), Does.Contain("will end"));
+        Assert.That(await Text(hub, new OperatorRequest.ListJobs()), Does.Contain("small"));
+    }
+
+    [Test]
+    public async Task A_job_that_is_being_aborted_is_no_longer_called_running()
+    {
+        var (hub, _) = StartHub(JobStage.Running, fault: null, isToEnd: true);
+
+        Assert.That(
+            await Text(hub, new OperatorRequest.ListJobs()), Does.Contain("aborting").And.Not.Contain("running"));
+    }
+
+    private (OperatorHub Hub, IActorRef Scheduler) StartHub(JobStage stage, Fault? fault, bool isToEnd = false)
     {
         var job = new ScheduledJob(
-            "small", Signed, DateTimeOffset.UnixEpoch, JobStage.Waiting, $"{fault}", false)
+            "small", Signed, DateTimeOffset.UnixEpoch, JobStage.Waiting, $"{fault}", isToEnd)
         {
             Readers = [default],
             Fault = fault,
@@ -98,6 +124,8 @@ public sealed class OperatorHubTests : ActorTest
         public Scheduler(SchedulerProtocol.View view)
         {
             Receive<SchedulerProtocol.ViewRequested>(_ => Sender.Tell(view));
+            Receive<SchedulerProtocol.IJobCommand>(
+                command => Sender.Tell(new SchedulerProtocol.CommandAccepted(command.Job, WasNew: true)));
             Receive<SchedulerProtocol.Submit>(
                 _ => Sender.Tell(new SchedulerProtocol.CommandAccepted("small", WasNew: true)));
         }

@@ -24,6 +24,17 @@ public sealed class ReviewFilterTests
     }
 
     [Test]
+    public void An_officers_reason_reaches_the_researchers_of_a_job_under_review()
+    {
+        var view = Describe("Too few patients.");
+        var fault = view.Scheduled.Fault! with { Number = StudyFaults.ApprovalRefused };
+
+        var shown = ReviewFilter.Apply(view with { Scheduled = view.Scheduled with { Fault = fault } });
+
+        Assert.That((shown.Scheduled.Fault, shown.Progress), Is.EqualTo((fault, (JobPace?)null)));
+    }
+
+    [Test]
     public void A_job_that_has_not_begun_says_why_it_waits()
     {
         var job = Describe("2 are away.").Scheduled with { Stage = JobStage.Waiting, Fault = null, Progress = null };

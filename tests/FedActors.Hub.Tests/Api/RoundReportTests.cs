@@ -44,7 +44,7 @@ public sealed class RoundReportTests
         var away = View([first], attached: false);
         away = away with { Hospitals = [away.Hospitals[0] with { Suspended = "audit" }, away.Hospitals[1]] };
         Assert.That(
-            RoundReport.DescribeWait(away, first, null), Does.EndWith("'hospitals resume': berlin. Offline: paris"));
+            RoundReport.DescribeWait(away, first, null), Does.EndWith("operator: berlin. Offline: paris"));
 
         var told = Job("first", JobStage.Waiting, "another set of hospitals");
         Assert.That(RoundReport.DescribeWait(View([told], attached: true), told, null),

@@ -104,6 +104,8 @@ public sealed class SchedulerStateTests
         Assert.That(scheduler.Find("a"),
             Is.EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "why", false, true)));
         Assert.That(Events(scheduler.DecidePause("a", "why", Now)), Is.Empty);
+        Assert.That(Events(scheduler.DecidePause("a", "Audit.", Now)),
+            Is.EqualTo([new SchedulerEvent.JobPaused(Now, "a", "why. Audit.")]));
         Assert.That(Events(scheduler.DecideSubmit(new(Now, "a", Sign("text of a")))), Is.Empty);
         Assert.That(Then(scheduler, state => state.DecideResume("a", Now)).Find("a"), Is
             .EqualTo(new ScheduledJob("a", Sign("text of a"), Now, JobStage.Waiting, "", false)));

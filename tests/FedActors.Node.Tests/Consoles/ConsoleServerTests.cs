@@ -4,6 +4,7 @@ using FedActors.Protocol.Faults;
 using FedActors.Web.Components;
 using FedActors.Web.Server;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Time.Testing;
 
@@ -30,11 +31,12 @@ public sealed class ConsoleServerTests : IConsole
         routes.MapGet(
             "/", (ConsoleRequest visit) =>
                 visit.Show<Problem>(_text, (Fault[])[new(InputFaults.Usage, _text, "", "")]));
+        routes.MapGet("/numbered", (int number) => Results.NoContent());
         routes.MapGet("/broken", string () => throw new InvalidOperationException("Mrs Miller, 54"));
         routes.MapPost("/change", (ConsoleRequest request) =>
         {
             _changes++;
-            return request.RedirectTo("");
+            return request.RedirectTo("", "You changed it.");
         });
     }
 
@@ -168,6 +170,48 @@ public sealed class ConsoleServerTests : IConsole
         Assert.That(page.Status, Is.EqualTo(500));
         Assert.That(page.Html, Does.Contain("FA-").And.Not.Contain("Miller"));
     }
+
+    [Test]
+    public async Task A_form_is_confirmed_once()
+    {
+        using var client = await LogInAsync("ada");
+
+        Assert.That((await client.SubmitAsync("change")).Html, Does.Contain("You changed it."));
+        Assert.That((await client.GetAsync("")).Html, Does.Not.Contain("You changed it."));
+    }
+
+    [TestCase("numbered")]
+    [TestCase("numbered?number=abc")]
+    [TestCase("numbered?number=99999999999")]
+    [TestCase("nowhere/at/all")]
+    public async Task A_bad_address_gives_a_page_that_says_so(string path)
+    {
+        using var client = await LogInAsync("ada");
+
+        var page = await client.GetAsync(path);
+
+        Assert.That((page.Status, page.Html.Contains("FA-8304")), Is.EqualTo((404, true)));
+    }
+
+    [Test]
+    public async Task A_page_from_before_a_restart_is_styled_and_does_not_reveal_the_new_root()
+    {
+        using var client = new ConsoleClient(_links.Issue("ada")!);
+
+        var page = await client.GetAsync("/0123456789abcdef/studies");
+
+        Assert.That(page.Html, Does.Contain("Your session has ended").And.Contain("<base href=\"/\"")
+            .And.Not.Contain(_server.Address.AbsolutePath));
+        Assert.That((await client.GetAsync("/style.css")).Status, Is.EqualTo(200));
+        Assert.That((await client.GetAsync($"/{_links.Issue("ada")!.Segments[^2]}x")).Status, Is.EqualTo(401));
+    }
+
+    [TestCase("'study show' lists its jobs.", "The study's page lists its jobs.")]
+    [TestCase("It is old. Run 'study show' and decide.", "It is old. Open the study's page and decide.")]
+    [TestCase("See 'fedactors job list'.", "See the Jobs page.")]
+    [TestCase("Run 'fedactors study amend'.", "Run 'fedactors study amend'.")]
+    public void Advice_names_a_page_instead_of_the_command_that_prints_it(string fix, string expected) =>
+        Assert.That(BrowserAdvice.AdaptFix(fix), Is.EqualTo(expected));
 
     private ConsoleClient CopyCookies(ConsoleClient owner)
     {

@@ -52,6 +52,7 @@ internal static class OpenApiDocument
         [typeof(VerifyAudit)] = [typeof(AuditReport)],
         [typeof(ListTrail)] = [typeof(TrailListing)],
         [typeof(ListMembers)] = [typeof(MemberListing)],
+        [typeof(ListApplicants)] = [typeof(ApplicantListing)],
         [typeof(PullRequests)] = [typeof(RequestListing)],
         [typeof(PushMembers)] = [typeof(MembersPushed)],
     };

@@ -29,14 +29,19 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private readonly Option<bool> _accept = Switch("--accept-difference",
         "Take the snapshot even if it differs from an earlier one by only a few patients.");
 
+    private readonly Option<int?> _version = Optional<int?>("--study-version", "N",
+        "The version that you read; no other version is decided. Required once a study has been amended.");
+
+    private readonly Option<int?> _seen = Optional<int?>("--seen", "N",
+        "The number that 'study show' printed. Nothing is changed if someone has decided since. Required to overrule "
+            + "a colleague.");
+
     public static Option<string> CreateOfficerOption() =>
         WithDefault("--officer", "NAME", "Your name, for the record. Default: your user name.", Environment.UserName);
 
     public Command CreateApprove()
     {
         var job = Optional<string?>("--job", "NAME", "Approve only this pending job.");
-        var version = Optional<int?>("--study-version", "N",
-            "The version that you read; no other version is approved. Required once a study has been amended.");
         var keys = Optional<string?>(
             "--new-keys", "CODE", "Accept the new keys of the study's members. 'study show' prints the code.");
         var command = new CommandWithExample("approve",
@@ -44,7 +49,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 + "it allows exploratory jobs again. Read 'study show' first.",
             "fedactors study approve heparin --config node.conf")
         {
-            _study, _config, _officer, job, version, keys, _accept,
+            _study, _config, _officer, job, _version, _seen, keys, _accept,
         };
         command.SetAction(parsed =>
         {
@@ -53,13 +58,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 DecideJob(parsed, name, isApproved: true, reason: "");
                 return;
             }
-            var officer = new DataOfficer(
-                HospitalNode.Read(parsed.GetValue(_config)!), RequireText(parsed, _officer), terminal.Clock)
-            {
-                Log = PrintNote,
-                SeenKeys = parsed.GetValue(keys),
-                SeenVersion = parsed.GetValue(version),
-            };
+            var officer = CreateDataOfficer(parsed, parsed.GetValue(keys));
             PrintApproval(parsed, officer.Decisions.Approve(parsed.GetValue(_study)!, parsed.GetValue(_accept)));
         });
         return command;
@@ -71,7 +70,10 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var command = new CommandWithExample("release",
             "At a hospital with release = reviewed: releases a result to the researchers. To withhold it, refuse its "
                 + "job.",
-            "fedactors study release heparin --config node.conf --job table-1") { _study, _config, _officer, job };
+            "fedactors study release heparin --config node.conf --job table-1")
+        {
+            _study, _config, _officer, job, _seen,
+        };
         command.SetAction(parsed =>
         {
             var (study, name) = (parsed.GetValue(_study)!, parsed.GetValue(job)!);
@@ -170,12 +172,12 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     /// <summary><c>study list --config</c>.</summary>
     public void List(string config, bool isJson)
     {
-        var studies = Open(config, officer: "").ListStudies();
+        var studies = Open(config).ListStudies();
         var documents = studies.Select(review => new
         {
             Study = review.Plan.Name,
             review.RequestedVersion.Plan.Version,
-            Verdict = review.StatusText,
+            Verdict = review.State.Word,
             Access = review.FindMissingAnalysis() is null ? EnumText.Of(review.Level) : "unknown",
             review.RequestedVersion.Author,
             review.Plan.Dataset,
@@ -196,8 +198,8 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
             : TerminalTable.Of(
                 ["STUDY", "HERE", "ACCESS", "BY", "DATASET", "SNAPSHOT", "ENDS", "TO REVIEW"], rows));
         terminal.Warn([.. studies.Select(review => review.FindMissingAnalysis()).OfType<Fault>()]);
-        terminal.Warn([.. Open(config, officer: "").ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
-        if (Open(config, officer: "").FindOldCopy() is { } oldCopy)
+        terminal.Warn([.. Open(config).ListIncidents().Open.Select(incident => $"{incident.ToFault()}")]);
+        if (Open(config).FindOldCopy() is { } oldCopy)
             terminal.Warn([oldCopy]);
 
         static string NameResult(string job) => $"the result of {job}";
@@ -209,20 +211,22 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     {
         if (job is null)
         {
-            var page = ApprovalPage.Create(Open(config, officer: "").Review(study));
+            var page = ApprovalPage.Create(Open(config).Review(study));
             terminal.WriteResult(isJson, page, $"{page}");
             return;
         }
-        var review = Open(config, officer: "").Review(study);
+        var review = Open(config).Review(study);
         var text = review.GetJobJson(job);
         var resultStore = new ResultStore(review.Node.Data);
         var result = resultStore.Find($"{study}.{job}");
         var failure = resultStore.FindFailure($"{study}.{job}");
         var isHeld = review.HeldJobs.Any(held => held.Name == $"{study}.{job}");
+        var state = review.FindState(job);
         var document = new
         {
             Study = study,
             Job = job,
+            State = state.Word,
             Text = text,
             Result = result is null ? null : JsonNode.Parse(result.ToBytes()),
             Failure = failure,
@@ -231,21 +235,18 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         terminal.WriteResult(isJson, document, () =>
         {
             terminal.OutputText.WriteLine(string.Join("\n\n", ApprovalPage.Describe(review, review.Read(job))));
-            if (review.StudyLog.FindJob($"{study}.{job}") is { } entry && review.Study.IsOutdated(entry))
-                terminal.OutputText.WriteLine(
-                    "\nThis job is outdated because it used patients that you have since replaced.");
-            if (failure is not null)
-                terminal.OutputText.WriteLine($"\nAn aggregate caused the job to end. {PageSection.Clean(failure)}");
+            terminal.OutputText.WriteLine(
+                $"\n{new PageSection($"{ApprovalPage.StatusHeading}: {state.Word}", [state.Text])}");
+            var target = $"{study} --config {config} --job {job} --seen {review.HistoryStamp}";
             if (result is not null)
                 PrintResult(result, resultStore.Locate($"{study}.{job}"));
             if (review.StudyLog.FindJob($"{study}.{job}") is { } loggedJob
                 && review.ExplainWait(loggedJob) is { } waitReason)
                 terminal.OutputText.WriteLine($"\nJob {job} by {loggedJob.Signed.Author} needs your review. "
-                    + $"{waitReason}\nTo approve it: fedactors study approve {study} --config {config} --job {job}");
+                    + $"{waitReason}\nTo approve it: fedactors study approve {target}");
             if (isHeld)
                 terminal.OutputText.WriteLine(
-                    $"\nThis result needs your review. To release it: fedactors study release {study} --config "
-                        + $"{config} --job {job}");
+                    $"\nThis result needs your review. To release it: fedactors study release {target}");
         });
     }
 
@@ -267,8 +268,10 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var command = new CommandWithExample(verb, description,
             $"fedactors study {verb} heparin --config node.conf --reason 'The ethics approval has expired.'")
         {
-            _study, _config, _officer, job, reason,
+            _study, _config, _officer, job, reason, _seen,
         };
+        if (verb == "refuse")
+            command.Add(_version);
         command.SetAction(parsed =>
         {
             var study = parsed.GetValue(_study)!;
@@ -277,25 +280,32 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
                 DecideJob(parsed, name, isApproved: false, RequireText(parsed, reason));
                 return;
             }
-            if (verb == "refuse"
-                && CreateDataOfficer(parsed).Decisions.RefuseAmendment(study, RequireText(parsed, reason)))
-            {
-                AwaitWitness(parsed);
-                terminal.WriteResult(parsed.GetValue(json),
-                    new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
-                    $"Refused the amendment. The earlier version remains approved. To leave study {study}, "
-                        + "withdraw.");
-                return;
-            }
-            var verdict = CreateDataOfficer(parsed).Decisions.Refuse(study, RequireText(parsed, reason));
+            var decisions = CreateDataOfficer(parsed).Decisions;
+            var review = verb == "refuse"
+                ? decisions.Refuse(study, RequireText(parsed, reason))
+                : decisions.Withdraw(study, RequireText(parsed, reason));
             AwaitWitness(parsed);
-            terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(verdict) },
-                verdict == Verdict.Withdrawn
-                    ? $"This hospital has left study {study}. Its snapshot has been deleted, and nothing more "
-                        + "will be released for it."
-                    : $"Refused study {study}.");
+            PrintRefusal(parsed, review);
         });
         return command;
+    }
+
+    private void PrintRefusal(ParseResult parsed, StudyReview review)
+    {
+        var study = review.Plan.Name;
+        if (review is { HasApproval: true, Study.RefusedAmendment: { } refused })
+        {
+            terminal.WriteResult(parsed.GetValue(json),
+                new { Study = study, Verdict = EnumText.Of(Verdict.Refused), Amendment = true },
+                $"Refused version {refused.Version}. Version {review.Plan.Version} remains approved. To leave study "
+                    + $"{study}, withdraw.");
+            return;
+        }
+        terminal.WriteResult(parsed.GetValue(json), new { Study = study, Verdict = EnumText.Of(review.Verdict) },
+            review.Study.WasApproved
+                ? $"This hospital has left study {study}. Its snapshot has been deleted, and nothing more will be "
+                    + "released for it."
+                : $"Refused version {review.Plan.Version} of study {study}.");
     }
 
     private void DecideJob(ParseResult parsed, string job, bool isApproved, string reason)
@@ -307,8 +317,10 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         else
             AwaitWitness(parsed);
         var verdict = EnumText.Of(isApproved ? Verdict.Approved : Verdict.Refused);
-        terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict },
-            $"Job {job} in study {study} has been {verdict}.");
+        var isWithheld = CreateDataOfficer(parsed).ReviewWithoutSnapshot(study).FindState(job).Word == "withheld";
+        terminal.WriteResult(parsed.GetValue(json), new { Study = study, Job = job, Verdict = verdict }, isWithheld
+            ? $"The result of job {job} in study {study} has been withheld."
+            : $"Job {job} in study {study} has been {verdict}.");
     }
 
     private void AwaitWitness(ParseResult parsed)
@@ -327,7 +339,7 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
         var text = Invariant(
             $"Version {review.Plan.Version} of study {name} is approved until {review.Plan.Ends:yyyy-MM-dd}. ")
             + $"Its access level is {EnumText.Of(review.Level)}. "
-            + Invariant($"It uses {review.Study.Snapshot}, with {approval.Patients:#,0} patients.");
+            + $"It uses {review.Study.Snapshot}, with {NumberText.Plural(approval.Patients, "patient")}.";
         if (review.Candidate is { } candidate)
             text += Invariant($" Patients who opted out: {candidate.OptedOut:#,0}.");
         var document = new
@@ -355,11 +367,17 @@ internal sealed class OfficerCommands(Terminal terminal, Option<bool> json)
     private static List<string> ListWaitingJobs(StudyReview review) =>
         [.. review.WaitingJobs.Select(job => job.Signed.Terms.Name)];
 
-    private DataOfficer CreateDataOfficer(ParseResult parsed) =>
-        Open(parsed.GetValue(_config)!, RequireText(parsed, _officer));
+    private DataOfficer CreateDataOfficer(ParseResult parsed, string? seenKeys = null) =>
+        new(HospitalNode.Read(parsed.GetValue(_config)!), RequireText(parsed, _officer), terminal.Clock)
+        {
+            Log = PrintNote,
+            SeenKeys = seenKeys,
+            SeenVersion = parsed.GetValue(_version),
+            SeenEntries = parsed.GetValue(_seen),
+        };
 
-    private DataOfficer Open(string config, string officer) =>
-        new(HospitalNode.Read(config), officer, terminal.Clock) { Log = PrintNote };
+    private DataOfficer Open(string config) =>
+        new(HospitalNode.Read(config), officer: "", terminal.Clock) { Log = PrintNote };
 
     private void PrintNote(string text) => terminal.WriteNotes([text]);
 

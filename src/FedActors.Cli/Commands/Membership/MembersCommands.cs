@@ -18,6 +18,7 @@ internal static class MembersCommands
             "Lists the members, and transfers join requests and members files between the hub and the office.")
         {
             OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListMembers()), terminal, json),
+            OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.ListApplicants()), terminal, json),
             Pull(terminal, json),
             OperatorCommands.Create(OperatorPalette.Find(new OperatorRequest.PushMembers("")), terminal, json),
             Import(terminal, json),
