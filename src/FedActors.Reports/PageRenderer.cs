@@ -22,8 +22,6 @@ namespace FedActors.Reports;
 /// <summary>Renders reports. A page is one file: it runs no script and loads nothing from a network.</summary>
 public static partial class PageRenderer
 {
-    private const string Main = "<main class=\"document\">";
-
     private static string FigureStyle => field ??= EmbeddedFiles.Read("figure.css");
 
     /// <summary>The report of a job.</summary>
@@ -39,14 +37,6 @@ public static partial class PageRenderer
 
     /// <summary>The index of a study's reports.</summary>
     public static string Render(StudyIndexView view) => Render<StudyIndex>(view);
-
-    /// <summary>The report of a study's job, with a link to the index in the folder above it.</summary>
-    public static string LinkToIndex(string report, string indexFile)
-    {
-        var link = $"{Main}<nav class=\"back\" aria-label=\"Study\">"
-            + $"<a href=\"../{indexFile}\">← All reports of the study</a></nav>";
-        return report.Contains(link, StringComparison.Ordinal) ? report : report.Replace(Main, link);
-    }
 
     /// <summary>A figure as a file of SVG. Its colours are plain, because drawing programs know no CSS variables.
     /// </summary>
@@ -90,7 +80,7 @@ public static partial class PageRenderer
         return html.Replace("&lt; ", "&lt;\u00a0");
     }
 
-    private static string ReadMain(string html) => html[html.IndexOf(Main, StringComparison.Ordinal)..];
+    private static string ReadMain(string html) => html[html.IndexOf("<main", StringComparison.Ordinal)..];
 
     private static string KeepIfVisible(Match match)
     {

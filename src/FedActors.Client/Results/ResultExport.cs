@@ -19,6 +19,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// <summary>Whether the export may replace files that are not from the same job.</summary>
     public bool Force { get; init; }
 
+    private string? IndexFile { get; init; }
+
     /// <summary>Fetches a job's result from the hub, decrypts and checks it, and writes its files into a folder.
     /// </summary>
     /// <returns>The result. If a hospital has since replaced its data, it has an extra warning, which the signed result
@@ -27,17 +29,24 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     public static Task<JobResult> SaveAsync(
         HubEndpoint hub, string job, string folder, ProgressLog progress, bool force,
         CancellationToken cancellationToken) =>
-        FetchAsync(hub, job, folder, progress, force, isKept: true, cancellationToken);
+        FetchAsync(hub, job, folder, progress, force, Destination.Own, cancellationToken);
+
+    /// <summary>As <see cref="SaveAsync"/>, for a folder within a <see cref="StudyFolder"/>.</summary>
+    /// <inheritdoc cref="SaveAsync"/>
+    public static Task<JobResult> SaveInStudyAsync(
+        HubEndpoint hub, string job, string folder, ProgressLog progress, bool force,
+        CancellationToken cancellationToken) =>
+        FetchAsync(hub, job, folder, progress, force, Destination.Study, cancellationToken);
 
     /// <summary>As <see cref="SaveAsync"/>, for a temporary folder. The hub is not told, so it keeps the model.
     /// </summary>
     /// <inheritdoc cref="SaveAsync"/>
     public static Task<JobResult> ExportAsync(
         HubEndpoint hub, string job, string folder, ProgressLog progress, CancellationToken cancellationToken) =>
-        FetchAsync(hub, job, folder, progress, force: false, isKept: false, cancellationToken);
+        FetchAsync(hub, job, folder, progress, force: false, Destination.Temporary, cancellationToken);
 
     private static async Task<JobResult> FetchAsync(
-        HubEndpoint hub, string job, string folder, ProgressLog progress, bool force, bool isKept,
+        HubEndpoint hub, string job, string folder, ProgressLog progress, bool force, Destination destination,
         CancellationToken cancellationToken)
     {
         var decrypted = await OperatorClient.FetchResultAsync(hub, job, cancellationToken);
@@ -53,7 +62,11 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         var study =
             (await OperatorClient.FetchStudyAsync(hub, decrypted.Evidence.Claim.Study.Plan.Name, cancellationToken))
                 .DisplayDetails;
-        var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence) { Force = force };
+        var export = new ResultExport(decrypted.Outcome.Result!, weights, decrypted.Evidence)
+        {
+            Force = force,
+            IndexFile = destination == Destination.Study ? StudyFolder.IndexFile : null,
+        };
         var terms = decrypted.Evidence.Claim.Job.Terms;
         if (weights is not null && terms.FindFile(AttachedFile.Network) is { } network)
         {
@@ -61,7 +74,7 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
             export = export with { Graph = graph.AsMemory() };
         }
         export.Write(folder, progress);
-        if (isKept && (weights is not null || !terms.Files.IsEmpty))
+        if (destination != Destination.Temporary && (weights is not null || !terms.Files.IsEmpty))
             await OperatorClient.ConfirmExportAsync(hub, terms.FullName, cancellationToken);
         var outdatedWarning = FindOutdatedWarning(decrypted.Evidence, study);
         new ResultFolder(folder).MarkOutdated(outdatedWarning);
@@ -96,7 +109,8 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
     /// computed another result.</exception>
     public void Write(string folder, ProgressLog progress)
     {
-        FolderClaim.ForExport(folder, Evidence.Claim, Force).Take().WriteExport(Result, Weights, Evidence, Graph);
+        FolderClaim.ForExport(folder, Evidence.Claim, Force).Take()
+            .WriteExport(Result, Weights, Evidence, Graph, IndexFile);
         if (Evidence.FindDispute() is { } dispute)
             throw new FaultException(dispute with { Where = folder });
 
@@ -105,4 +119,6 @@ public sealed record ResultExport(byte[] Result, GlobalModel? Weights, ResultEvi
         progress.Detail($"note: Anyone can verify the result of {Evidence.Claim.Job.Terms.FullName} offline: fedactors "
             + $"result verify {folder} --fingerprint {Evidence.Claim.Study.Federation}");
     }
+
+    private enum Destination { Temporary, Own, Study }
 }

@@ -151,8 +151,11 @@ public sealed class ResultFolder(string path)
     /// <summary>Writes all files of a federation's result. <c>result.json</c> gets exactly the signed bytes.</summary>
     /// <param name="weights">Null for a job without a model.</param>
     /// <param name="graph">As <see cref="TrainedModel.Graph"/>. The result has its SHA-256.</param>
+    /// <param name="indexFile">As <see cref="ReportView.IndexFile"/>.</param>
     /// <exception cref="FaultException">As for <see cref="WriteResult"/>.</exception>
-    public void WriteExport(byte[] signed, GlobalModel? weights, ResultEvidence evidence, ReadOnlyMemory<byte> graph)
+    public void WriteExport(
+        byte[] signed, GlobalModel? weights, ResultEvidence evidence, ReadOnlyMemory<byte> graph,
+        string? indexFile = null)
     {
         // Nobody signs the reason for a missing signature, so only the terminal shows it.
         var signedAnswers = evidence.Answers.RemoveAll(answer => answer.Verdict == ResultVerdict.Unsigned);
@@ -162,7 +165,7 @@ public sealed class ResultFolder(string path)
         var description = DataDescription.None with { Attribution = DescribeOrigin(evidence) };
         if (weights is not null)
             WriteModel(TrainedModel.Read(result, weights) with { Graph = graph });
-        WriteReport(new ReportView(result, description), evidence.Claim.Study.Plan);
+        WriteReport(new ReportView(result, description) { IndexFile = indexFile }, evidence.Claim.Study.Plan);
     }
 
     /// <summary>Writes or deletes the file that marks an outdated result.</summary>
@@ -246,10 +249,6 @@ public sealed class ResultFolder(string path)
             TryDelete(patientPage);
         Write("report.html", Encoding.UTF8.GetBytes(PageRenderer.Render(view)));
     }
-
-    /// <inheritdoc cref="PageRenderer.LinkToIndex"/>
-    internal void LinkReportTo(string indexFile) =>
-        WriteText("report.html", Read("report.html", page => PageRenderer.LinkToIndex(page, indexFile)));
 
     /// <summary>
     /// Adds committed rounds to <c>rounds.jsonl</c> during the run, so that users can follow it. At the end, the whole

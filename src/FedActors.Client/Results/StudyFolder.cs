@@ -48,8 +48,6 @@ public sealed partial class StudyFolder
         }
         var indexPath = WritePage(IndexFile, PageRenderer.Render(index));
         progress.WriteLine($"The index of the study's reports is in {indexPath}.");
-        foreach (var outcome in index.Outcomes.Where(outcome => outcome.Result is not null))
-            new ResultFolder(outcome.Folder).LinkReportTo(IndexFile);
 
         var results = index.Outcomes.Select(outcome => outcome.Result).OfType<JobResult>().ToList();
         foreach (var trained in trainings)

@@ -60,7 +60,7 @@ public sealed class StudyRun(HubEndpoint hub, ProgressLog progress)
             var name = await submission;
             progress.Detail($"Waiting for job {name}.");
             await _researcher.AwaitEndAsync(name, cancellationToken);
-            var result = await ResultExport.SaveAsync(hub, name, folder, progress, Force, cancellationToken);
+            var result = await ResultExport.SaveInStudyAsync(hub, name, folder, progress, Force, cancellationToken);
             return new PlannedOutcome(job, folder, result, Fault: null);
         }
         catch (FaultException e) when (IsFaultOfJob(e))

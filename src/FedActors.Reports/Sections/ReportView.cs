@@ -40,6 +40,9 @@ public sealed record ReportView(JobResult Result, DataDescription DataDescriptio
     /// </summary>
     public string? Access { get; init; }
 
+    /// <summary>The page in the folder above that lists this report; null if there is none.</summary>
+    public string? IndexFile { get; init; }
+
     /// <summary>The page without its glossary, which explains only the terms in here.</summary>
     internal string Text { get; init; } = "";
 

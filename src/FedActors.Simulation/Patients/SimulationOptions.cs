@@ -46,6 +46,9 @@ public sealed record SimulationOptions(
     /// <summary>The job can use its variables and populations; null for none.</summary>
     public StudyPlan? Study { get; init; }
 
+    /// <summary>The page in the folder above the job's own that will list its report; null if there is none.</summary>
+    internal string? IndexFile { get; init; }
+
     /// <summary>Takes the place of the job's query; null for none.</summary>
     public DataFrame? Frame { get; init; }
 

@@ -254,8 +254,9 @@ public sealed class Rehearsal : IAsyncDisposable
             await WatchAsync(hub, name, cancellationToken);
             var folder = _study.IsFromFile ? Path.Combine(parent, job.Context.ShortName) : _folder;
             // The folder of a study's job holds the earlier rehearsal's result, which another federation signed.
-            var force = _study.IsFromFile || Force;
-            var result = await ResultExport.SaveAsync(hub, name, folder, _progress, force, cancellationToken);
+            var result = _study.IsFromFile
+                ? await ResultExport.SaveInStudyAsync(hub, name, folder, _progress, force: true, cancellationToken)
+                : await ResultExport.SaveAsync(hub, name, folder, _progress, Force, cancellationToken);
             outcomes.Add(new PlannedOutcome(job.Context.ShortName, folder, result, Fault: null));
         }
         if (_study.Plan is { } plan)

@@ -101,6 +101,7 @@ public sealed class SimulationRun
         var view = new ReportView(result, outcome.DataDescription)
         {
             IsSimulation = true,
+            IndexFile = _options.IndexFile,
             Access = $"{_job.Opened.Access}",
             Notes = [.. notes.Except(dataNotes), .. _findings.List()],
             DataNotes = [.. dataNotes],

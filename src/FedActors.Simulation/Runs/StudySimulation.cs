@@ -35,7 +35,7 @@ public static class StudySimulation
                 name = file.Read().ShortName;
                 var folder = Path.Combine(options.FolderOf(study.Name), name);
                 progress.WriteLine($"Simulating job {name}.");
-                var done = await simulate(file, own with { OutDirectory = folder });
+                var done = await simulate(file, own with { OutDirectory = folder, IndexFile = StudyFolder.IndexFile });
                 foreach (var note in done.Notes.Where(told.Add))
                     progress.Note(note);
                 outcomes.Add(new PlannedOutcome(name, folder, done.Result, Fault: null));
