@@ -19,7 +19,11 @@ internal sealed record MadeUpTraining(int Features, long Patients, FedAvgSetting
 {
     public const string Dataset = "made-up";
 
-    public static AnalysisFactory Analyses { get; } = context => TrainKind.CreateRounds(BindUnscaled(context));
+    public static AnalysisFactory Analyses { get; } = context =>
+    {
+        var plan = BindUnscaled(context);
+        return new AnalysisSequence(plan.Algorithm.CreateTraining(plan, _ => plan)).Parts[0];
+    };
 
     public ModelSettings Model { get; init; } = new();
 

@@ -13,6 +13,8 @@ namespace FedActors.Structure.Tests;
 [Category("Slow")]
 public sealed class FolderTests
 {
+    private const string ListOfAlgorithms = "Plans/TrainingAlgorithm.cs";
+
     private static IEnumerable<string> Projects => Source.Projects;
 
     [TestCaseSource(nameof(Projects))]
@@ -22,6 +24,23 @@ public sealed class FolderTests
         var filesAndPages = compilation.SyntaxTrees.Where(file => Source.FindFolder(file) != "obj");
 
         Assert.That(string.Join('\n', FindCircles(compilation, [.. filesAndPages])), Is.Empty);
+    }
+
+    [Test]
+    public void No_file_outside_its_folder_asks_for_a_training_algorithm()
+    {
+        var compilation = Source.Of("Learning").Compilation;
+
+        var questions =
+            from file in compilation.SyntaxTrees
+            let model = compilation.GetSemanticModel(file)
+            from name in file.GetRoot().DescendantNodes().OfType<IdentifierNameSyntax>()
+            where name.Parent
+                is PatternSyntax or CastExpressionSyntax or BinaryExpressionSyntax or TypeOfExpressionSyntax
+            where model.GetSymbolInfo(name).Symbol is INamedTypeSymbol type && IsAlgorithm(type.BaseType)
+            select file.FilePath;
+
+        Assert.That(questions.Distinct(), Is.EqualTo([ListOfAlgorithms]));
     }
 
     [TestCase("Trainer? Field;")]
@@ -71,15 +90,20 @@ public sealed class FolderTests
         {
             var type = FindType(model, name);
             var used = type?.Locations.Select(place => place.SourceTree).FirstOrDefault(written.Contains!);
-            if (used is not null && Source.FindFolder(used) != Source.FindFolder(file) && !IsAlgorithmSettings(used))
+            if (used is null || Source.FindFolder(used) == Source.FindFolder(file))
+                continue;
+            if (!IsAlgorithmSettings(used))
                 yield return new Use(
                     Source.FindFolder(file), Source.FindFolder(used), $"{file.FilePath} uses {type!.Name}");
         }
     }
 
-    // An algorithm's settings are stored with its steps, but every plan must be able to name them.
+    // An algorithm's settings are stored with its steps, but the list of algorithms must be able to name them.
     private static bool IsAlgorithmSettings(SyntaxTree file) =>
-        Regex.IsMatch(file.FilePath, @"^(FedAvg|FedSgd|DpSgd|DpAuto|Newton)/\w+Settings\.cs$");
+        Regex.IsMatch(file.FilePath, @"^(FedAvg|FedSgd|Scaffold|DpSgd|DpAuto|Newton)/\w+Settings\.cs$");
+
+    private static bool IsAlgorithm(INamedTypeSymbol? type) =>
+        type is not null && (type.Name == "TrainingAlgorithm" || IsAlgorithm(type.BaseType));
 
     // Namespaces and anonymous types belong to no single file.
     private static INamedTypeSymbol? FindType(SemanticModel model, SimpleNameSyntax name)

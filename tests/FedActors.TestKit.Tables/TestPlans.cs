@@ -24,7 +24,17 @@ public static class TestPlans
         new(ServerLearningRate: 0.3, Momentum: 0.5, Beta1: 0.6, Beta2: 0.9, Tau: 0.01, ProximalMu: 0.2);
 
     /// <summary>Runs only the rounds of training, on unscaled inputs.</summary>
-    public static AnalysisFactory OnlyTraining { get; } = job => TrainKind.CreateRounds(BindUnscaled(job));
+    public static AnalysisFactory OnlyTraining { get; } = job => CreateRounds(BindUnscaled(job));
+
+    extension(TrainingPlan plan)
+    {
+        /// <summary>The algorithm of a job that takes local gradient steps.</summary>
+        public LocalSgdSettings LocalSgd => (LocalSgdSettings)plan.Algorithm;
+    }
+
+    /// <summary>The plan's training loop, without the stages that follow it.</summary>
+    internal static TrainingRounds CreateRounds(TrainingPlan plan) =>
+        new AnalysisSequence(plan.Algorithm.CreateTraining(plan, _ => plan)).Parts.OfType<TrainingRounds>().Single();
 
     /// <summary>The hospitals' step of a training round, as the plan's training loop would create it.</summary>
     internal static TrainingStep CreateStep(TrainingPlan plan, int round, GlobalModel weights) =>
@@ -32,7 +42,7 @@ public static class TestPlans
 
     /// <summary>The global step of the plan's first training round.</summary>
     internal static ServerUpdate CreateServerUpdate(TrainingPlan plan) =>
-        TrainKind.CreateRounds(plan).CreateServerUpdate(plan, round: 1);
+        CreateRounds(plan).CreateServerUpdate(plan, round: 1);
 
     /// <summary>The job as if its first sums had found that its inputs need no scaling.</summary>
     public static TrainingPlan BindUnscaled(JobContext job)

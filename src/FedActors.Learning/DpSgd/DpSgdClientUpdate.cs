@@ -45,7 +45,7 @@ internal sealed class DpSgdClientUpdate(TrainingPlan plan, NoisySum sums, IRando
         model.CopyTo(update);
         var totals = new double[Grid.Dimension - model.Length];
         using var noise = Grid.OpenNoiseStream(random);
-        for (var step = 0; step < plan.LocalSgd.LocalSteps; step++)
+        for (var step = 0; step < plan.Algorithm.Steps!.Count; step++)
         {
             var gradients = await splitGradients(update, cancellationToken);
             var sum = await sums.DrawAndAddAsync(gradients, noise, cancellationToken);
@@ -56,18 +56,18 @@ internal sealed class DpSgdClientUpdate(TrainingPlan plan, NoisySum sums, IRando
         TensorPrimitives.Subtract(update.Span, model.Span, update.Span);
         if (!TensorPrimitives.IsFiniteAll<double>(update.Span))
             update.Span.Clear();
-        return Array.ConvertAll(totals, total => total / Grid.Clip / plan.LocalSgd.LocalSteps);
+        return Array.ConvertAll(totals, total => total / Grid.Clip / plan.Algorithm.Steps!.Count);
     }
 
     // Takes one step with the noisy sum. FedProx's proximal term pulls the weights back to the global model.
     private void TakeStep(
         ClippedSum sum, Span<double> weights, ReadOnlySpan<double> start, double perPatient, NoiseStream noise)
     {
-        var training = plan.LocalSgd;
+        var training = plan.Algorithm.Steps!;
         var proximal = training.LearningRate * training.ProximalWeight;
         foreach (var tensor in plan.Model.Layout.Tensors)
         {
-            var decay = tensor.IsRegularized ? training.LearningRate * training.L2 / plan.Patients : 0;
+            var decay = tensor.IsRegularized ? training.LearningRate * plan.Algorithm.Penalty / plan.Patients : 0;
             var tensorWeights = weights.Slice(tensor.Offset, tensor.Length);
             Grid.ApplyNoisyStep(
                 sum, tensor.Offset, plan.SecureAggregation.WeightCap, noise, tensorWeights,

@@ -15,7 +15,7 @@ internal sealed class DpSgdRounds(TrainingPlan plan, Func<AnalysisState, Trainin
 
     public override ServerUpdate CreateServerUpdate(TrainingPlan resolved, int round)
     {
-        var optimizer = resolved.CreateServerOptimizer(round);
+        var optimizer = resolved.Algorithm.CreateServerOptimizer(resolved, round);
         if (resolved.Privacy.IsDistributed)
             optimizer = new NoisyGradientStep(resolved, optimizer);
         return new ServerUpdate(optimizer, resolved.Model.Layout) { NoisyLength = resolved.Noise!.Dimension };

@@ -1,4 +1,6 @@
 using FedActors.Learning.FedAvg;
+using FedActors.Learning.Plans;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 
 namespace FedActors.Learning.DpSgd;
@@ -7,4 +9,7 @@ namespace FedActors.Learning.DpSgd;
 /// </summary>
 [Setting("DP-SGD with your settings. It also reads privacy.clip, sampling-rate and noise-multiplier.")]
 [Caption("DP-SGD")]
-internal sealed record DpSgdSettings : LocalSgdSettings;
+internal sealed record DpSgdSettings : LocalSgdSettings
+{
+    internal override IEnumerable<Fault> FindFaults(TrainingPlan plan) => plan.HasNoise ? [] : [RefuseWithoutNoise()];
+}

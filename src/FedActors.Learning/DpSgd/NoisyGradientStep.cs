@@ -23,7 +23,7 @@ internal sealed class NoisyGradientStep(TrainingPlan plan, IServerOptimizer inne
         OptimizerChecks.CheckLengths(parameters, state: [], sum, stateLength: 0);
         var update = new double[parameters.Length];
         TensorPrimitives.Multiply(sum.Mean.Span, plan.Privacy.Clip / plan.Privacy.SamplingRate, update);
-        var decay = plan.LocalSgd.L2 / plan.Patients;
+        var decay = plan.Algorithm.Penalty / plan.Patients;
         foreach (var tensor in plan.Model.Layout.Tensors.Where(tensor => tensor.IsRegularized))
         {
             var start = Math.Clamp(tensor.Offset - sum.Offset, 0, update.Length);
@@ -31,7 +31,7 @@ internal sealed class NoisyGradientStep(TrainingPlan plan, IServerOptimizer inne
             var into = update.AsSpan(start..end);
             TensorPrimitives.MultiplyAdd(parameters[start..end], decay, into, into);
         }
-        TensorPrimitives.Multiply(update, -plan.LocalSgd.LearningRate, update);
+        TensorPrimitives.Multiply(update, -plan.Algorithm.Steps!.LearningRate, update);
         return inner.Apply(parameters, state, sum with { Mean = update });
     }
 }

@@ -31,7 +31,7 @@ internal sealed class NoisyCountStage(TrainingPlan plan) : IAnalysis
     public AnalysisLimits Limits => field ??= plan.Budget!.DescribeLimits(Sum, rounds: 1, Parts);
 
     // Only dp-auto reports missing values.
-    private bool CountsMissing => plan.IsDpAuto && !plan.Model.Design.Columns.IsEmpty;
+    private bool CountsMissing => plan.Algorithm.EstimatesInputs && !plan.Model.Design.Columns.IsEmpty;
 
     private ImmutableArray<string> Files => plan.Model.Design.Files;
 

@@ -1,6 +1,13 @@
+using FedActors.Core.Faults;
 using FedActors.Core.Numerics;
+using FedActors.Core.Settings;
 using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
+using FedActors.Learning.Plans;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
+using FedActors.Tables.Faults;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.FedAvg;
 
@@ -77,9 +84,29 @@ internal record FedAvgSettings : LocalSgdSettings
     public double ComputeLearningRate(double roundsDone) =>
         LearningRate * GetDecayFactor(Schedule, roundsDone / Rounds);
 
-    /// <summary>The algorithm with a learning rate for this network, unless the job gives one.</summary>
-    public FedAvgSettings WithNetworkLearningRate(ModelPlan model) =>
+    public sealed override TrainingAlgorithm WithDefaults(ModelSettings model, PrivacyPlan privacy) =>
+        model.Kind == ModelKind.Torch && !privacy.HasNoise ? WithNetworkDefaults() : base.WithDefaults(model, privacy);
+
+    internal sealed override TrainingAlgorithm WithNetworkLearningRate(ModelPlan model) =>
         LearningRate > 0 ? this : this with { LearningRate = GetDefaultLearningRate(model, Optimizer) };
+
+    internal override IEnumerable<Fault> FindFaults(TrainingPlan plan)
+    {
+        if (plan.HasNoise && BatchSize is { } size)
+            yield return SettingFault.Describe(PrivacyFaults.ModeNeedsOtherSettings, "privacy.sampling-rate",
+                $"Differential privacy does not support batches of a fixed size ({size} patients): it needs Poisson "
+                    + "samples.",
+                "Set job.training.batch-size = full, and set job.privacy.sampling-rate to the share of patients in a "
+                    + "step.");
+    }
+
+    internal override ValueTask<TrainingResult> TrainNetworkAsync(
+        TrainingTask task, NetworkModel network, PatientRecords records, Memory<byte> update,
+        CancellationToken cancellationToken) =>
+        new NetworkClientUpdate(this, network, task).RunAsync(records, update, cancellationToken);
+
+    internal override RoundPasses CountPasses(TrainingPlan plan) =>
+        plan.HasNoise ? base.CountPasses(plan) : new RoundPasses(Epochs ?? 1);
 
     /// <summary>The share of the learning rate that remains. Cosine: Loshchilov, Hutter, ICLR 2017.</summary>
     /// <param name="progress">From 0 at the start of the training to 1 at its end.</param>
@@ -107,4 +134,13 @@ internal sealed record FedProxSettings : FedAvgSettings
     public double ProximalMu { get; init; } = 0.01;
 
     public override double ProximalWeight => ProximalMu;
+
+    internal override IEnumerable<Fault> FindFaults(TrainingPlan plan)
+    {
+        if (!plan.Model.IsScript)
+            return base.FindFaults(plan);
+        return base.FindFaults(plan).Prepend(DescribeConflict(
+            Key, "fedprox changes the training steps, but a script takes its own steps.",
+            "Use fedavg, fedavgm, fedadam, fedyogi or fedadagrad, or add the proximal term in the script."));
+    }
 }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace FedActors.Learning.FedAvg;
 
 /// <summary>
@@ -6,6 +8,10 @@ namespace FedActors.Learning.FedAvg;
 /// </summary>
 internal sealed class TrainingScratch
 {
+    /// <summary>Thousands of hospitals share a few processors, so they also share the buffers. There are only as many
+    /// as hospitals that trained at the same time.</summary>
+    public static ConcurrentBag<TrainingScratch> Pool { get; } = [];
+
     private double[] _parameters = [];
     private int[] _rows = [];
 

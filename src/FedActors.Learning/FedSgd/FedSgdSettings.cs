@@ -7,11 +7,15 @@
 
 using FedActors.Core.Numerics;
 using FedActors.Core.Settings;
+using FedActors.Core.Steps;
 using FedActors.Learning.FedAvg;
-using FedActors.Learning.Models;
+using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
+using FedActors.Learning.Rounds;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Text;
+using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.FedSgd;
 
@@ -26,6 +30,7 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     public const int MaxDefaultParameters = 1_000_000;
 
     private const double DefaultPasses = 20;
+    private const int DefaultEvaluations = 20;
 
     // The learning rate grows with the square root of the batch size (Malladi et al., NeurIPS 2022), up to this factor.
     private const double MaxRateFactor = 4;
@@ -57,6 +62,12 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     /// which 32 bits cannot span, and a large hospital must keep its full weight.</summary>
     public static SecureAggregationPlan Encoding { get; } = new() { RingBits = 64, Range = 1e6, WeightCap = 1 << 20 };
 
+    internal override bool SamplesLoss => true;
+
+    internal override int? EvaluationInterval => Math.Max(1, Rounds / DefaultEvaluations);
+
+    internal override string UpdateName => "mini-batch gradients";
+
     private bool UsesAdam => Optimizer != OptimizerKind.Sgd;
 
     /// <summary>The share of each hospital's rows in one round, above 0 and at most 1.</summary>
@@ -68,12 +79,50 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     /// <inheritdoc cref="GetBatchFraction" path="/param"/>
     public int CountRows(int rows, long allRows) => (int)Math.Ceiling(rows * GetBatchFraction(allRows) * (1 - 1e-12));
 
-    /// <summary>The optimiser step of one round. It expects the negative gradient as the mean update.</summary>
-    /// <param name="round">From 1.</param>
-    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
-    public IServerOptimizer CreateServerOptimizer(ModelPlan model, long allRows, int round)
+    internal override SecureAggregationPlan WithEncodingDefaults(
+        SecureAggregationPlan given, Func<string, bool> isGiven) => new()
+        {
+            RingBits = given.RingBits == 0 ? Encoding.RingBits : given.RingBits,
+            Range = isGiven("secure-aggregation.range") ? given.Range : Encoding.Range,
+            WeightCap = isGiven("secure-aggregation.weight-cap") ? given.WeightCap : Encoding.WeightCap,
+        };
+
+    internal override IEnumerable<UnusedSetting> ListIdleSettings(bool trainsNetwork) =>
+        base.ListIdleSettings(trainsNetwork).Concat(UnusedSetting.List(
+            "fedsgd takes its batch size from the epochs in each round", "set training.algorithm = fedavg",
+            "training.batch-size"));
+
+    internal override IEnumerable<Fault> FindFaults(TrainingPlan plan)
     {
-        var rate = ChooseRate(model, allRows) * FedAvgSettings.GetDecayFactor(Schedule, (round - 1.0) / Rounds);
+        if (!plan.Model.IsNetwork || plan.HasNoise)
+            yield return DescribeConflict(
+                Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
+                "Remove the key. With differential privacy, the default also sends one gradient in each round.");
+        if (plan.SecureAggregation.RingBits != Encoding.RingBits)
+            yield return DescribeConflict("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
+                "Remove the key, or set training.algorithm = fedavg.");
+    }
+
+    internal override IAnalysis CreateTraining(TrainingPlan plan, Func<AnalysisState, TrainingPlan> resolvePlan) =>
+        new TrainingRounds(plan, resolvePlan);
+
+    internal override ValueTask<TrainingResult> TrainNetworkAsync(
+        TrainingTask task, NetworkModel network, PatientRecords records, Memory<byte> update,
+        CancellationToken cancellationToken) =>
+        new MiniBatchGradient(this, network, task).RunAsync(records, update, cancellationToken);
+
+    // Gradients need every bit, and no hospital has more rows than all of them together.
+    internal override int? ChooseTypicalWeight(TrainingPlan plan) =>
+        plan.Patients > 0 ? (int)Math.Min(plan.Patients, plan.WeightCap) : null;
+
+    internal override RoundPasses CountPasses(TrainingPlan plan) =>
+        new(GetBatchFraction(allRows: long.MaxValue), GrowsForFewRows: Epochs is null);
+
+    /// <inheritdoc/>
+    /// <remarks>It expects the negative gradient as the mean update.</remarks>
+    internal override IServerOptimizer CreateServerOptimizer(TrainingPlan plan, int round)
+    {
+        var rate = ChooseRate(plan) * FedAvgSettings.GetDecayFactor(Schedule, (round - 1.0) / Rounds);
         var decay = WeightDecay ?? 0;
         if (!UsesAdam)
             return new WeightDecay(new ServerMomentum(rate, Momentum), shrinkage: 0, penalty: decay);
@@ -88,38 +137,37 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
         return new WeightDecay(adam, shrinkage: rate * decay, penalty: 0);
     }
 
-    /// <summary>Ordinary mini-batch training with the same optimiser, for the comparison with data in one place. It
-    /// makes at least the default number of passes, so that the comparison exposes an undertrained job.</summary>
-    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
-    public FedAvgSettings ToLocalTraining(long allRows)
+    /// <summary>Ordinary mini-batch training with the same optimiser. It makes at least the default number of passes,
+    /// so that the comparison exposes an undertrained job.</summary>
+    internal override Baseline ChooseBaseline(TrainingPlan plan)
     {
         var local = new FedAvgSettings().WithNetworkDefaults();
         var passes = Rounds * Epochs;
-        return local with
+        local = local with
         {
             Epochs = passes > DefaultPasses ? passes / local.Rounds : null,
-            LearningRate = LearningRate / ScaleRate(allRows),
+            LearningRate = LearningRate / ScaleRate(plan.Patients),
             Optimizer = Optimizer,
             Schedule = Schedule,
             WeightDecay = WeightDecay,
         };
+        return new Baseline(local.WithNetworkLearningRate(plan.Model), plan.Evaluation with { Every = 1 });
     }
 
-    /// <summary>Describes the training for a result's methods.</summary>
-    /// <inheritdoc cref="GetBatchFraction" path="/param"/>
-    public string Describe(ModelPlan model, long allRows)
+    internal override string Describe(TrainingPlan plan)
     {
-        var share = NumberText.Of(100 * GetBatchFraction(allRows), 2);
+        var share = NumberText.Of(100 * GetBatchFraction(plan.Patients), 2);
         var optimizer = UsesAdam ? "AdamW" : "SGD with momentum";
         var schedule = Schedule == RateSchedule.Constant ? "constant" : "cosine";
         return "The network was trained by federated SGD: in each round, every hospital sent the gradient of a random "
             + $"{share}% of its training rows. The optimiser was {optimizer}, with a learning rate of "
-            + $"{NumberText.Of(ChooseRate(model, allRows), 3)}, a {schedule} schedule and a weight decay of "
+            + $"{NumberText.Of(ChooseRate(plan), 3)}, a {schedule} schedule and a weight decay of "
             + $"{NumberText.Of(WeightDecay ?? 0)}.";
     }
 
-    private double ChooseRate(ModelPlan model, long allRows) =>
-        LearningRate > 0 ? LearningRate : FedAvgSettings.GetDefaultLearningRate(model, Optimizer) * ScaleRate(allRows);
+    private double ChooseRate(TrainingPlan plan) => LearningRate > 0
+        ? LearningRate
+        : FedAvgSettings.GetDefaultLearningRate(plan.Model, Optimizer) * ScaleRate(Math.Max(1, plan.Patients));
 
     private double ScaleRate(long allRows)
     {

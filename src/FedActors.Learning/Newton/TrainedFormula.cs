@@ -46,7 +46,7 @@ internal sealed class TrainedFormula
             MaxIterations = plan.Algorithm.Rounds,
 
             // Honest gradient steps can diverge, and they have revealed more than any point could.
-            ChecksForManipulation = plan.IsExactFit,
+            ChecksForManipulation = plan.Algorithm.IsExact,
         };
     }
 

@@ -40,7 +40,7 @@ internal sealed class TrainedRegression : IAnalysis
         _job = plan;
         _getJob = getJob;
         var maxSums = SumsOfCheck;
-        if (plan.IsExactFit)
+        if (plan.Algorithm.IsExact)
             maxSums =
                 (PlanMethod(plan.WithWidestDesign().Model) with { MaxIterations = plan.Algorithm.Rounds }).MaxSums;
 
@@ -72,7 +72,7 @@ internal sealed class TrainedRegression : IAnalysis
 
     public IJobModel? Model => IsExact ? _job : null;
 
-    private bool IsExact => _job.IsExactFit;
+    private bool IsExact => _job.Algorithm.IsExact;
     private bool CanRequestSums => Limits.MaxRounds > 0;
 
     public AnalysisState Start(AnalysisState before)
@@ -153,6 +153,18 @@ internal sealed class TrainedRegression : IAnalysis
 
     public JobResult Review(AnalysisState state, JobResult result, IReadOnlyList<RoundRecord> rounds) =>
         IsExact ? TrainingDiagnostics.AddTo(result, _getJob(state), rounds) : result;
+
+    /// <summary>The regression of a job without differential privacy, and then the job's tests.</summary>
+    public static IEnumerable<IAnalysis> ListStages(
+        TrainingPlan plan, Func<AnalysisState, TrainingPlan> getJob, int patientsPerCoefficient,
+        IEnumerable<IAnalysis> tests)
+    {
+        if (!plan.Algorithm.IsExact)
+            return [new TrainedRegression(plan, getJob), .. tests];
+        var regression = new TrainedRegression(plan, getJob, patientsPerCoefficient);
+        var later = new AnalysisSequence(regression.ListChecks().Concat(tests)).Parts;
+        return [regression, .. later.Select(test => new PostFitStage(regression, getJob, test))];
+    }
 
     /// <summary>The checks of a regression that follow an exact fit, and a Cox model's baseline.</summary>
     internal IEnumerable<IAnalysis> ListChecks()

@@ -1,7 +1,6 @@
 using FedActors.Core.Noise;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.FedAvg;
 
 namespace FedActors.Learning.Plans;
 
@@ -18,7 +17,6 @@ public sealed class TrainingBudget
 
     // With fewer parts, a small sum could not get a small share.
     private const int MinParts = 200;
-    private const int PartsPerStep = 10;
     private const double CountShare = 0.02;
 
     // The second step of Newton's method leaves its noise in the model, so it gets more.
@@ -30,6 +28,8 @@ public sealed class TrainingBudget
     {
         _job = plan.Context;
         var privacy = plan.Privacy;
+        var demand = plan.Algorithm.BudgetDemand;
+        var prepares = demand.PreparationShare is not null;
         var rounds = Math.Max(1, plan.Algorithm.Rounds);
         var evaluationShare = plan.MayEvaluateWithNoise ? privacy.EvaluationShare : 0;
         var canCorrect = plan.Model.FindIntercepts() is not null && plan.Model.Classes.Length <= MaxCorrectedClasses;
@@ -37,12 +37,11 @@ public sealed class TrainingBudget
         // no evaluation at the hospitals.
         var allowsEvaluation = plan.Evaluation.ByHospitals || privacy.EvaluationShare > 0;
         var allowsExtraSums = allowsEvaluation && privacy.Epsilon is not null;
-        var correctsRisks = canCorrect && (plan.IsDpAuto || allowsExtraSums);
-        var needsCount = plan.IsDpAuto || plan.Model.IsNetwork || evaluationShare > 0 || correctsRisks;
+        var correctsRisks = canCorrect && (prepares || allowsExtraSums);
+        var needsCount = prepares || plan.Model.IsNetwork || evaluationShare > 0 || correctsRisks;
 
         PartsPerRound = needsCount && privacy.SamplingRate == 1 ? (MinParts + rounds - 1) / rounds : 1;
-        if (plan.IsDpAuto)
-            PartsPerRound = Math.Max(PartsPerRound, PartsPerStep);
+        PartsPerRound = Math.Max(PartsPerRound, demand.MinPartsPerRound);
         TrainingParts = rounds * PartsPerRound;
         CountParts = needsCount ? ToParts(CountShare) : 0;
         HeldOutCountParts = evaluationShare > 0 ? CountParts : 0;
@@ -53,15 +52,15 @@ public sealed class TrainingBudget
         PartsPerEvaluation = Math.Min(evaluationParts, (int)Math.Ceiling(MaxShare * TrainingParts));
         EvaluationSums = evaluationParts / Math.Max(1, PartsPerEvaluation);
 
-        // If patients stay held out, dp-auto gives the parts of their count to its steps.
-        if (plan.IsDpAuto)
-            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / plan.MinRounds);
-        var preparationParts = plan.IsDpAuto ? ToParts(MaxShare) : CountParts;
+        // If patients stay held out, an algorithm that chooses its rounds gives them the parts of that count.
+        if (plan.Algorithm.MinRounds is { } minRounds)
+            PartsPerRound = (int)Math.Ceiling((double)(TrainingParts + HeldOutCountParts) / minRounds);
+        var preparationParts = demand.PreparationShare is { } share ? ToParts(share) : CountParts;
         Whole = new NoiseBudget(privacy)
         {
             Parts = HeldOutCountParts + CountParts + TrainingParts + MeanRiskParts.Sum(),
             MostCostlySum = MeanRiskParts.Concat([PartsPerRound, preparationParts, PartsPerEvaluation]).Max(),
-            SumsPerPart = (plan.Algorithm as LocalSgdSettings)?.LocalSteps ?? 1,
+            SumsPerPart = demand.SumsPerRound,
         };
     }
 

@@ -8,11 +8,7 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.DpAuto;
-using FedActors.Learning.FedAvg;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
-using FedActors.Learning.Newton;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -61,13 +57,6 @@ public sealed record TrainingPlan(
 
     public bool HasNoise => Context.HasNoise;
 
-    /// <summary>Whether the algorithm is <c>dp-auto</c>.</summary>
-    public bool IsDpAuto => Algorithm is DpAutoSettings;
-
-    /// <summary>The algorithm of a job that takes local gradient steps.</summary>
-    /// <exception cref="InvalidCastException">The job has another algorithm.</exception>
-    public LocalSgdSettings LocalSgd => (LocalSgdSettings)Algorithm;
-
     /// <summary>Whether the job tests its final model with differential privacy, if enough patients are held
     /// out.</summary>
     public bool MayEvaluateWithNoise => Privacy.EvaluationShare > 0 && FindObstacleToNoisyEvaluation() is null;
@@ -77,7 +66,8 @@ public sealed record TrainingPlan(
 
     /// <summary>The noise of the rounds of training; null if the job has none. A step of dp-auto can have more.
     /// </summary>
-    public StepNoise? Noise => HasNoise ? Noises.GetValue(this, plan => plan.PlanNoise()) : null;
+    public StepNoise? Noise =>
+        HasNoise ? Noises.GetValue(this, plan => plan.Algorithm.PlanNoise(plan, plan.Budget!)) : null;
 
     /// <summary>The numbers that a patient adds to a step with differential privacy: their gradient, and perhaps their
     /// loss.</summary>
@@ -92,17 +82,14 @@ public sealed record TrainingPlan(
     /// <summary>Whether the job evaluates a finished model without training it.</summary>
     public bool OnlyEvaluates => Algorithm == TrainingAlgorithm.None;
 
-    /// <summary>Whether exact sums fit the model, instead of rounds of local training.</summary>
-    public bool IsExactFit => Algorithm is NewtonSettings;
-
     /// <summary>Whether the job trains by gradient steps or by a script, without differential privacy. A few such
     /// updates can reveal every row, whatever the size and settings of the model.</summary>
-    public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !IsExactFit;
+    public bool TrainsWithoutNoise => !HasNoise && !OnlyEvaluates && !Algorithm.IsExact;
 
     /// <summary>Whether each hospital takes several steps of its own in a round, without differential privacy.
     /// </summary>
     public bool TakesLocalSteps =>
-        TrainsWithoutNoise && Algorithm is LocalSgdSettings steps && (!Model.IsBuiltIn || steps.LocalSteps > 1);
+        TrainsWithoutNoise && Algorithm.Steps is { } steps && (!Model.IsBuiltIn || steps.Count > 1);
 
     /// <summary>Whether the patients who would evaluate intermediate models include a group below the minimum
     /// count.</summary>
@@ -213,7 +200,7 @@ public sealed record TrainingPlan(
     public int Rounds => Algorithm.Rounds;
 
     /// <summary>The rounds of training in any case. dp-auto takes more if the noise is small.</summary>
-    public int MinRounds => IsDpAuto ? Math.Min(DpAutoSettings.MinSteps, Rounds) : Rounds;
+    public int MinRounds => Algorithm.MinRounds ?? Rounds;
 
     /// <inheritdoc/>
     public bool NeedsNominalPatients => HasNoise && Context.Settings.Patients == 0;
@@ -233,12 +220,6 @@ public sealed record TrainingPlan(
         return round == 0 || round == Rounds ? Evaluation.Selects : round % Evaluation.Every == 0;
     }
 
-    /// <summary>The server optimiser for a round of training, from 1.</summary>
-    public IServerOptimizer CreateServerOptimizer(int round) =>
-        Algorithm is FedSgdSettings settings
-            ? settings.CreateServerOptimizer(Model, Math.Max(1, Patients), round)
-            : LocalSgd.CreateServerOptimizer();
-
     /// <summary>The metrics that the job declares, then those of its target.</summary>
     public ImmutableArray<Metric> ListMetrics() =>
         [.. Evaluation.Metrics.Concat(Metric.ListFor(Model.Outcome)).DistinctBy(metric => metric.Name)];
@@ -247,8 +228,8 @@ public sealed record TrainingPlan(
     public TrainingPlan With(ModelDesign design)
     {
         var model = Model.With(design);
-        if (model.IsNetwork && !HasNoise && Algorithm is FedAvgSettings settings)
-            return this with { Model = model, Algorithm = settings.WithNetworkLearningRate(model) };
+        if (model.IsNetwork && !HasNoise)
+            return this with { Model = model, Algorithm = Algorithm.WithNetworkLearningRate(model) };
         return this with { Model = model, Algorithm = Algorithm.WithModelDefaults(model) };
     }
 
@@ -387,19 +368,5 @@ public sealed record TrainingPlan(
         if (Model.IsProbe)
             return "trains the last layer of a PyTorch network (a linear probe)";
         return Model.IsNetwork ? "trains a PyTorch network" : $"fits a model ({EnumText.Of(Model.Kind)})";
-    }
-
-    private StepNoise PlanNoise()
-    {
-        var budget = Budget!;
-        var weights = Math.Max(1, StepLength);
-        if (IsDpAuto)
-            return StepNoise.ForGradients(Context, budget.Whole, weights, budget.PartsPerRound, MinRounds);
-        return new StepNoise(budget.Whole, weights, SecureAggregation.WeightCap)
-        {
-            Parts = budget.PartsPerRound,
-            Rounds = Algorithm.Rounds,
-            RingBits = Privacy.IsDistributed ? SecureAggregation.RingBits : null,
-        };
     }
 }

@@ -8,7 +8,6 @@
 
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
@@ -35,7 +34,7 @@ internal static class ConvergenceCheck
     /// <param name="allRounds">The job's committed rounds, from the first on.</param>
     public static IEnumerable<Fault> ListWarnings(TrainingPlan plan, IReadOnlyList<RoundRecord> allRounds)
     {
-        if (plan.IsExactFit || plan.HasNoise)
+        if (!plan.TrainsWithoutNoise)
             return [];
         var rounds = RoundRecord.ListIterations(allRounds);
         var isExcused = plan.Model.IsScript && HasNotDegraded(plan.Metric, allRounds);
@@ -79,7 +78,7 @@ internal static class ConvergenceCheck
         if (losses.Length < MinRounds)
             return null;
         var noise = 0.0;
-        if (plan.Algorithm is FedSgdSettings)
+        if (plan.Algorithm.SamplesLoss)
         {
             var start = losses[0];
             (losses, noise) = AverageWindows(losses);

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
@@ -39,8 +38,8 @@ internal static class TrainingDiagnostics
 
         if (DescribePath(job) is { } path)
             result = result with { Methods = [path, .. result.Methods] };
-        if (job.Algorithm is FedSgdSettings settings)
-            result = result.Explain(settings.Describe(job.Model, job.Patients));
+        if (job.Algorithm.Describe(job) is { } training)
+            result = result.Explain(training);
         if (job.HasNoisyLoss)
             result = result.Explain("The loss curve contains noise. Each patient's loss was clipped to the range from "
                 + $"0 to {NumberText.Of(GradientAndLoss.ChooseMaxLoss(job.Model), 3)}.");

@@ -1,5 +1,4 @@
 using FedActors.Core.Quantization;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
@@ -97,9 +96,8 @@ internal static class TrainingEncoding
     private static int ChooseTypicalWeight(TrainingPlan plan, int hospitals, int ringBits)
     {
         var rules = plan.SecureAggregation;
-        // Gradients need every bit, and no hospital has more rows than all of them together.
-        if (plan is { Algorithm: FedSgdSettings, Patients: > 0 })
-            return (int)Math.Min(plan.Patients, plan.WeightCap);
+        if (plan.Algorithm.ChooseTypicalWeight(plan) is { } chosen)
+            return chosen;
         if (ringBits == 64)
             return (int)Math.Clamp(plan.Patients, rules.WeightCap, plan.WeightCap);
         var average = Math.Ceiling(plan.Patients * plan.Context.Participation.Fraction / hospitals);

@@ -2,7 +2,6 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Learning.Evaluation;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
@@ -29,7 +28,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
         get
         {
             var weights = CountMaxWeights();
-            var vectors = 1 + plan.CreateServerOptimizer(round: 1).CreateInitialState(1).Length;
+            var vectors = 1 + plan.Algorithm.CreateServerOptimizer(plan, round: 1).CreateInitialState(1).Length;
             var testLength =
                 CountEvaluations() > 0 ? new InterimEvaluation(plan.WithWidestDesign(), GlobalModel.None).Length : 0;
             return new MaxVectorLengths(testLength)
@@ -113,7 +112,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
 
     /// <summary>Creates the global step of a training round, counted from 1.</summary>
     public virtual ServerUpdate CreateServerUpdate(TrainingPlan resolved, int round) =>
-        new(resolved.CreateServerOptimizer(round), resolved.Model.Layout);
+        new(resolved.Algorithm.CreateServerOptimizer(resolved, round), resolved.Model.Layout);
 
     /// <summary>Creates the hospitals' step of a training round, counted from 1.</summary>
     protected virtual TrainingStep CreateStep(TrainingPlan resolved, AnalysisState state, int round) =>
@@ -133,8 +132,7 @@ internal class TrainingRounds(TrainingPlan plan, Func<AnalysisState, TrainingPla
     /// <summary>Describes what leaves a hospital, for the approval page.</summary>
     protected virtual IEnumerable<string> ListSums()
     {
-        var weights = DescribeWeights();
-        yield return plan.Algorithm is FedSgdSettings ? $"mini-batch gradients of {weights}" : $"changes of {weights}";
+        yield return $"{plan.Algorithm.UpdateName} of {DescribeWeights()}";
         yield return "the model's mean error on the training patients";
         var split = plan.Evaluation.Selects ? "validation" : "test";
         if (CountEvaluations() > 0)

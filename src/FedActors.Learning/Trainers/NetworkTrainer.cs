@@ -1,6 +1,4 @@
 using FedActors.Core.Steps;
-using FedActors.Learning.FedAvg;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
@@ -51,10 +49,7 @@ public sealed class NetworkTrainer(INetworkRunner runner, ModelMetadata model, H
         update.Span.Clear();
         if (records.Rows.Length == 0)
             return TrainingResult.WithoutPatients;
-        if (task.Plan.Algorithm is FedSgdSettings fedSgd)
-            return await new MiniBatchGradient(fedSgd, Network, task).RunAsync(records, update, cancellationToken);
-        var fedAvg = (FedAvgSettings)task.Plan.Algorithm;
-        return await new NetworkClientUpdate(fedAvg, Network, task).RunAsync(records, update, cancellationToken);
+        return await task.Plan.Algorithm.TrainNetworkAsync(task, Network, records, update, cancellationToken);
     }
 
     /// <inheritdoc/>

@@ -1,9 +1,7 @@
-using System.Collections.Concurrent;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
@@ -21,10 +19,6 @@ namespace FedActors.Learning.Trainers;
 /// </summary>
 public sealed class TabularTrainer : ITrainer
 {
-    // Thousands of hospitals share a few processors, so they also share the buffers. There are only as many buffers as
-    // hospitals that trained at the same time.
-    private static readonly ConcurrentBag<TrainingScratch> ScratchPool = [];
-
     private readonly PatientRecords? _records;
     private readonly PatientRecords? _heldOutRecords;
     private readonly PatientRecords? _validationRecords;
@@ -184,33 +178,15 @@ public sealed class TabularTrainer : ITrainer
             update.Span.Clear();
             return ValueTask.FromResult(TrainingResult.WithoutPatients);
         }
-        var plan = task.Plan;
-        var model = Model;
-        var scratch = ScratchPool.TryTake(out var pooled) ? pooled : new();
-        try
-        {
-            var element = plan.Model.Element;
-            var numbers = element == ElementType.Float64
-                ? MemoryMarshal.Cast<byte, double>(update.Span)
-                : new double[model.Layout.Length];
-            var steps = 0;
-            var trained = TabularClientUpdate.RunToLastFinite(
-                plan.LocalSgd, plan.Patients, model, ReadParameters(task.Model, element), _table, task.Seed, numbers,
-                scratch, OnStep);
-            if (element != ElementType.Float64)
-                element.Write(numbers, update.Span);
-            return ValueTask.FromResult(trained);
-
-            void OnStep()
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                task.Progress?.Report(new StepProgress(steps++, plan.LocalSgd.LocalSteps));
-            }
-        }
-        finally
-        {
-            ScratchPool.Add(scratch);
-        }
+        var element = task.Plan.Model.Element;
+        var numbers = element == ElementType.Float64
+            ? MemoryMarshal.Cast<byte, double>(update.Span)
+            : new double[Model.Layout.Length];
+        var start = ReadParameters(task.Model, element);
+        var trained = task.Plan.Algorithm.TrainTable(task, Model, start, _table, numbers, cancellationToken);
+        if (element != ElementType.Float64)
+            element.Write(numbers, update.Span);
+        return ValueTask.FromResult(trained);
     }
 
     /// <inheritdoc />

@@ -2,8 +2,6 @@ using System.Numerics.Tensors;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.FedAvg;
-using FedActors.Learning.FedSgd;
-using FedActors.Learning.Models;
 using FedActors.Learning.Newton;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Trainers;
@@ -21,8 +19,6 @@ namespace FedActors.Learning.Training;
 /// </summary>
 public sealed class BaselineJob
 {
-    private const int RoundsOfWideFit = 80;
-
     private readonly TrainingPlan _job;
     private readonly TrainingPlan _together;
     private readonly CompiledJob _compiled;
@@ -38,14 +34,18 @@ public sealed class BaselineJob
             SecureAggregation = federated.SecureAggregation with { RingBits = 64 },
         };
         var context = new JobContext(federated.Context.Terms.WithoutStart() with { StartFrom = null }, settings);
-        var evaluation = federated.Evaluation with { ByHospitals = federated.Evaluation.Selects, MinimumPatients = 1 };
-        if (federated.Algorithm is FedSgdSettings)
-            evaluation = evaluation with { Every = 1 };
-        _job = new TrainingPlan(context, federated.Model, ChooseAlgorithm(federated), evaluation);
-        _together = ChooseFederatedJob(_job);
+        var baseline = federated.Algorithm.ChooseBaseline(federated);
+        var selects = federated.Evaluation.Selects;
+        var evaluation = baseline.Evaluation with { ByHospitals = selects, MinimumPatients = 1 };
+        var algorithm = federated.Model.IsNetwork && federated.HasNoise
+            ? new FedAvgSettings().WithNetworkDefaults().WithNetworkLearningRate(federated.Model)
+            : baseline.Algorithm;
+        _job = new TrainingPlan(context, federated.Model, algorithm, evaluation);
+        // A private network is compared with the default training that it would have without differential privacy.
+        _together = _job.Model.IsNetwork ? TrainingAlgorithm.WithNetworkDefault(_job) : _job;
         _compiled = context.Compile();
-        MayStopEarly = IsWide(federated);
-        StandardizesInputs = federated.IsDpAuto && federated.Model.IsBuiltIn || HasProbeFeatures;
+        MayStopEarly = baseline.MayStopEarly;
+        StandardizesInputs = federated.Algorithm.EstimatesInputs && federated.Model.IsBuiltIn || HasProbeFeatures;
     }
 
     /// <summary>The model as a trainer gets it.</summary>
@@ -62,17 +62,17 @@ public sealed class BaselineJob
     public bool MayStopEarly { get; }
 
     /// <summary>Whether hospitals that train together get the model of their pooled rows.</summary>
-    public bool IsExactFit => _job.IsExactFit;
+    public bool IsExact => _job.Algorithm.IsExact;
 
     /// <summary>The steps of the analysis <c>train</c> that give the weights.</summary>
     /// <param name="rows">The number of training rows.</param>
     /// <param name="isFederated">Whether several hospitals train together.</param>
     public AnalysisRun Open(int rows, bool isFederated = false)
     {
-        if (_job.IsExactFit)
+        if (IsExact)
             return _exactFit ??= AnalysisRun.Open(_compiled, _ => new TrainedRegression(_job, _ => _job));
-        var plan = isFederated ? _together : _job;
-        return AnalysisRun.Open(_compiled, _ => TrainKind.CreateRounds(plan with { Patients = rows }));
+        var plan = (isFederated ? _together : _job) with { Patients = rows };
+        return AnalysisRun.Open(_compiled, _ => plan.Algorithm.CreateTraining(plan, _ => plan));
     }
 
     /// <summary>Creates the built-in trainer for these patients. It evaluates on all test patients of the
@@ -80,7 +80,7 @@ public sealed class BaselineJob
     /// <param name="sample">The rows of all who train together.</param>
     public ITrainer CreateTrainer(HospitalData hospital, FederatedData federation, PatientTable sample)
     {
-        if (_job is { IsExactFit: false, Evaluation.Selects: true })
+        if (!IsExact && _job.Evaluation.Selects)
             return new TabularTrainer(
                 new HospitalRecords(
                     hospital.Hospital, hospital.TrainRecords!, PatientRecords.All(federation.TestRecords))
@@ -99,7 +99,7 @@ public sealed class BaselineJob
     // Gradient steps need a number of about the size 1. All models get the same scale, so that they can be averaged.
     private PatientTable ScaleTarget(PatientTable rows, FederatedData federation)
     {
-        if (_job.IsExactFit || _job.Model.Outcome != OutcomeKind.Real)
+        if (IsExact || _job.Model.Outcome != OutcomeKind.Real)
             return rows;
         double[] labels = [.. federation.Hospitals.SelectMany(data => data.Train.Labels.ToArray())];
         var centre = labels.Average();
@@ -109,39 +109,6 @@ public sealed class BaselineJob
         var patients = rows.UnitOfRow.IsEmpty ? null : rows.UnitOfRow.ToArray();
         return new PatientTable(rows.FeatureNames, [.. rows.Values], outcomes, patients);
     }
-
-    private static TrainingAlgorithm ChooseAlgorithm(TrainingPlan federated)
-    {
-        if (federated.Model.IsNetwork && federated.HasNoise)
-            return new FedAvgSettings().WithNetworkDefaults().WithNetworkLearningRate(federated.Model);
-        if (federated.Algorithm is FedSgdSettings settings)
-            return settings.ToLocalTraining(federated.Patients).WithNetworkLearningRate(federated.Model);
-        if (!ModelTraits.Of(federated.Model.Kind).HasHessian)
-            return federated.IsDpAuto ? new FedAvgSettings().WithModelDefaults(federated.Model) : federated.Algorithm;
-
-        // dp-auto has no penalty to share. This one is a prior that gives the linear predictor a standard deviation of
-        // 2.
-        var penalty = federated.IsDpAuto ? federated.Model.Features.Length / 4.0 : federated.Algorithm.Penalty;
-        return new NewtonSettings
-        {
-            L2 =
-            penalty,
-            Rounds = IsWide(federated) ? RoundsOfWideFit : 10 * NewtonSettings.DefaultRounds
-        };
-    }
-
-    // A private network is compared with the default training that it would have without differential privacy.
-    private static TrainingPlan ChooseFederatedJob(TrainingPlan plan)
-    {
-        if (!plan.Model.IsNetwork || plan.Model.Layout.Length > FedSgdSettings.MaxDefaultParameters)
-            return plan;
-        var settings = plan.Context.Settings with { SecureAggregation = FedSgdSettings.Encoding };
-        return plan with { Context = plan.Context with { Settings = settings }, Algorithm = new FedSgdSettings() };
-    }
-
-    // With dp-auto's strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.
-    private static bool IsWide(TrainingPlan federated) =>
-        federated.IsDpAuto && federated.Model.Layout.Length > Derivatives.MaxForHessian;
 
     // A constant input must become exactly 0. The fit would refuse the rounding error of its mean as too small.
     private static ColumnScales ComputeColumnScales(PatientTable rows)

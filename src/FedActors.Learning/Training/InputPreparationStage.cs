@@ -29,7 +29,8 @@ internal sealed class InputPreparationStage(TrainingPlan plan)
     public IAnalysis CreateAnalysis(bool checksData = true) => new SmallGroupReplanning(changes =>
     {
         var formula = BindTerms()?.Change(changes);
-        var cohort = new CohortCountStage(plan.Context, SelectRows(formula), ListCheckedColumns(), plan.IsExactFit)
+        var isExact = plan.Algorithm.IsExact;
+        var cohort = new CohortCountStage(plan.Context, SelectRows(formula), ListCheckedColumns(), isExact)
         {
             ImputesValues = RequestedDesign.FillsMissing,
             AdditionalColumns = plan.Model.IsScript

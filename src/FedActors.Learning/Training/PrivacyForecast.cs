@@ -74,7 +74,9 @@ public sealed record PrivacyForecast(
         var found = MembershipInferenceBound.ComputeMaxTruePositiveRate(accountant, FalsePositiveRate);
         // Only a tuned training has equal rounds.
         var epsilonByRound =
-            run.Model is TrainingPlan { IsDpAuto: false, OnlyEvaluates: false } ? ListEpsilonByRound(noise) : [];
+            run.Model is TrainingPlan { Algorithm.MinRounds: null, OnlyEvaluates: false }
+                ? ListEpsilonByRound(noise)
+                : [];
         var forecast = new PrivacyForecast(noise.Multiplier, enforced, epsilonByRound, null, [], found);
         if (run.Model is TrainingPlan { OnlyEvaluates: false } training)
         {

@@ -1,10 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.DpAuto;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
-using FedActors.Learning.Newton;
-using FedActors.Learning.Plans;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Training;
@@ -13,8 +9,6 @@ namespace FedActors.Learning.Training;
 /// </summary>
 internal static class TrainDefaults
 {
-    private const int EvaluationsOfFedSgd = 20;
-
     // Shared noise is sized for the fewest hospitals that a sum may have. This share still tolerates some dropouts.
     private const double SurvivorShare = 0.8;
 
@@ -28,15 +22,10 @@ internal static class TrainDefaults
         var setsParticipation = job.Participation.Minimum is not null || isGiven("privacy.minimum-survivor-share");
         if (job.Privacy.IsDistributed && !setsParticipation)
             job = job.With(job.Privacy with { MinimumSurvivorShare = SurvivorShare });
-        if (settings.Training is NewtonSettings && !isGiven("evaluation.every"))
-            settings = settings with { Evaluation = settings.Evaluation with { Every = 1 } };
-        if (settings.Training is FedSgdSettings)
-        {
-            job = job with { Settings = job.Settings with { SecureAggregation = WithGradientEncoding(job, isGiven) } };
-            var every = Math.Max(1, settings.Training.Rounds / EvaluationsOfFedSgd);
-            if (!isGiven("evaluation.every"))
-                settings = settings with { Evaluation = settings.Evaluation with { Every = every } };
-        }
+        var encoding = settings.Training.WithEncodingDefaults(job.Settings.SecureAggregation, isGiven);
+        job = job with { Settings = job.Settings with { SecureAggregation = encoding } };
+        if (settings.Training.EvaluationInterval is { } every && !isGiven("evaluation.every"))
+            settings = settings with { Evaluation = settings.Evaluation with { Every = every } };
         if (settings.Model.Hidden is [ModelSettings.DefaultNeurons])
             settings = settings with { Model = settings.Model with { Hidden = null } };
         return job.WithOwn(settings);
@@ -45,57 +34,20 @@ internal static class TrainDefaults
     /// <inheritdoc cref="AnalysisKind.ListIdleSettings"/>
     public static IEnumerable<UnusedSetting> ListIdle(TrainSettings settings, JobContext job) =>
     [
-        .. ListForAlgorithm(settings.Training),
         .. ListForTrainer(settings.Model),
         .. ListForNetwork(settings, job.Privacy),
-        .. ListKeysOfSteps(settings.Training),
+        .. settings.Training.ListIdleSettings(trainsNetwork: settings.Model.Kind == ModelKind.Torch && !job.HasNoise),
         .. ListForModel(settings.Model),
         .. ListForPrivacy(job),
         .. ListForValidation(settings, job.Privacy),
         new("privacy.rows-per-patient", "training uses all rows of a patient", "choose another analysis"),
     ];
 
-    private static SecureAggregationPlan WithGradientEncoding(JobContext job, Func<string, bool> isGiven)
-    {
-        var given = job.Settings.SecureAggregation;
-        return new SecureAggregationPlan
-        {
-            RingBits = given.RingBits == 0 ? FedSgdSettings.Encoding.RingBits : given.RingBits,
-            Range = isGiven("secure-aggregation.range") ? given.Range : FedSgdSettings.Encoding.Range,
-            WeightCap = isGiven("secure-aggregation.weight-cap") ? given.WeightCap : FedSgdSettings.Encoding.WeightCap,
-        };
-    }
-
     private static IEnumerable<UnusedSetting> ListForPrivacy(JobContext job) => job.HasNoise
         ? []
         : UnusedSetting.List(
             "without differential privacy, an evaluation always follows", "set privacy.epsilon",
             "evaluation.always-hold-out");
-
-    private static IEnumerable<UnusedSetting> ListForAlgorithm(TrainingAlgorithm algorithm)
-    {
-        if (algorithm is not NewtonSettings)
-            return UnusedSetting.List($"the algorithm is {algorithm.Name}", "set training.algorithm = newton",
-                "participation.timeout", "patients-per-coefficient");
-        return UnusedSetting.List(
-            "the algorithm newton finds the exact fit of all patients", "set training.algorithm = fedavg",
-            "start-from", "participation.fraction", "participation.minimum-sample-share", "secure-aggregation.range",
-            "secure-aggregation.weight-cap", "evaluation.keep", "evaluation.patience");
-    }
-
-    // Many algorithms have these keys. The advice names the one that suits the job's privacy.
-    private static IEnumerable<UnusedSetting> ListKeysOfSteps(TrainingAlgorithm algorithm) => algorithm switch
-    {
-        DpAutoSettings =>
-            UnusedSetting.List("the algorithm dp-auto chooses its steps itself", "set training.algorithm = dp-sgd",
-            "training.local-steps", "training.learning-rate", "training.l2"),
-        NewtonSettings =>
-            UnusedSetting.List("the algorithm newton takes no gradient steps", "set training.algorithm = fedavg",
-            "training.local-steps", "training.learning-rate", "training.batch-size"),
-        FedSgdSettings => UnusedSetting.List("fedsgd takes its batch size from the epochs in each round",
-            "set training.algorithm = fedavg", "training.batch-size"),
-        _ => [],
-    };
 
     private static IEnumerable<UnusedSetting> ListForTrainer(ModelSettings model)
     {
@@ -114,11 +66,7 @@ internal static class TrainDefaults
         if (privacy.HasNoise)
             return UnusedSetting.List(
                 "each step is a sum with noise", "remove the privacy settings", [.. keys, "training.l2"]);
-        if (settings.Training is NewtonSettings)
-            return UnusedSetting.List("a linear probe is fitted exactly, with a penalty",
-                "set training.l2 instead, or set training.algorithm = fedavg", [.. keys, "patients-per-coefficient"]);
-        return UnusedSetting.List("a network trains in epochs", "set training.epochs or training.weight-decay instead",
-            "training.local-steps", "training.l2");
+        return [];
     }
 
     private static IEnumerable<UnusedSetting> ListForValidation(TrainSettings settings, PrivacyPlan privacy)

@@ -1,9 +1,6 @@
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
-using FedActors.Learning.DpAuto;
-using FedActors.Learning.DpSgd;
 using FedActors.Learning.Evaluation;
-using FedActors.Learning.FedAvg;
 using FedActors.Learning.Models;
 using FedActors.Learning.Newton;
 using FedActors.Learning.Plans;
@@ -37,20 +34,9 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     public override IAnalysis Outline(JobContext job)
     {
         var outline = TrainingBinder.BindWithoutDictionary(ReadSettings(job), job);
-        return outline.HasNoise ? new AnalysisSequence(ListPartsWithNoise(outline)) : CreateRounds(outline);
-    }
-
-    /// <summary>Chooses the training loop of a plan. No later code needs to ask which one applies.</summary>
-    /// <param name="resolvePlan">Completes the plan from earlier steps; null if its features are already fixed.</param>
-    internal static TrainingRounds CreateRounds(
-        TrainingPlan plan, Func<AnalysisState, TrainingPlan>? resolvePlan = null)
-    {
-        resolvePlan ??= _ => plan;
-        if (plan.HasNoise)
-            return new DpSgdRounds(plan, resolvePlan);
-        if (plan.Model.IsScript)
-            return new ScriptRounds(plan, resolvePlan);
-        return new TrainingRounds(plan, resolvePlan);
+        if (outline.HasNoise)
+            return new AnalysisSequence(ListPartsWithNoise(outline));
+        return new TrainingRounds(outline, _ => outline);
     }
 
     protected override object ChooseDefaults(
@@ -58,11 +44,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
     {
         var algorithm = (TrainingAlgorithm?)named
             ?? TrainingAlgorithm.ChooseDefault(before.Model, job.Privacy, givenKeys.Overlaps(["rounds", "epochs"]));
-        if (before.Model.Kind == ModelKind.Torch && !job.Privacy.HasNoise && algorithm is FedAvgSettings settings)
-            return settings.WithNetworkDefaults();
-        if (before.Model.Network?.Probe is { } probe && algorithm is NewtonSettings)
-            return new NewtonSettings { L2 = probe.ChoosePenalty() };
-        return algorithm.WithDefaults(job.Privacy.Mode);
+        return algorithm.WithDefaults(before.Model, job.Privacy);
     }
 
     protected override JobContext AddDefaults(TrainSettings settings, JobContext job, Func<string, bool> isGiven) =>
@@ -92,10 +74,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
             new AnalysisLimits(0), (_, result) => CohortCountStage.AddFilter(plan.Context, result).WithModel(plan));
         yield return new HeldOutCountStage(plan);
         yield return new NoisyCountStage(plan);
-        yield return plan.IsDpAuto ? new AnalysisSequence(DpAutoTraining.ListParts(plan)) : CreateRounds(plan);
-        yield return new MeanRiskCorrectionStage(plan);
-        if (!plan.IsDpAuto && ModelTraits.Of(plan.Model.Kind).HasHessian)
-            yield return new TrainedRegression(plan, _ => plan);
+        yield return plan.Algorithm.CreateTraining(plan, _ => plan);
         yield return new NoisyEvaluationStage(plan).Compose();
     }
 
@@ -106,23 +85,13 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
         // With its inputs and its target, the model of the result can be applied.
         yield return new PublicationStage(
             new AnalysisLimits(0), (state, result) => result.WithModel(inputs.GetCompletedJob(state)));
-        if (plan.Model.IsProbe)
-            yield return new ProbeFitStage(plan, inputs.GetCompletedJob);
-        else if (!plan.IsExactFit)
-            yield return CreateRounds(plan, inputs.GetCompletedJob);
+        yield return plan.Algorithm.CreateTraining(plan, inputs.GetCompletedJob);
         if (plan.TrainsWithoutNoise || plan.Model.IsProbe)
             yield return new PublicationStage(new AnalysisLimits(0),
                 (_, result) => AnalysisLimits.WarnOfRows(ClientDrift.ExplainDifferences(result, plan)));
         var tests = ListExactEvaluations(plan, inputs.GetCompletedJob);
         if (ModelTraits.Of(plan.Model.Kind).HasHessian)
-        {
-            var regression =
-                new TrainedRegression(plan, inputs.GetCompletedJob, plan.IsExactFit ? patientsPerCoefficient : null);
-            yield return regression;
-            if (plan.IsExactFit)
-                tests = new AnalysisSequence(regression.ListChecks().Concat(tests)).Parts
-                    .Select(test => new PostFitStage(regression, inputs.GetCompletedJob, test));
-        }
+            tests = TrainedRegression.ListStages(plan, inputs.GetCompletedJob, patientsPerCoefficient, tests);
         yield return new AnalysisSequence(tests);
     }
 

@@ -31,7 +31,7 @@ public sealed class TrainableModel(TrainingPlan plan)
 
     public ModelMetadata Metadata { get; } = plan.Metadata;
 
-    public TrainingSchedule Schedule => new(plan.Algorithm.Name, plan.Rounds, DescribeOpenEnd());
+    public TrainingSchedule Schedule => new(plan.Algorithm.Name, plan.Rounds, plan.Algorithm.OpenEnd);
 
     /// <inheritdoc cref="TrainingPlan.Patients"/>
     public long Patients => plan.Patients;
@@ -40,7 +40,7 @@ public sealed class TrainableModel(TrainingPlan plan)
     public StepNoise? Noise => plan.Noise;
 
     /// <summary>The most patients that a hospital's update counts for; null if the algorithm has no such cap.</summary>
-    public int? WeightCap => plan.IsExactFit || plan.IsDpAuto ? null : plan.WeightCap;
+    public int? WeightCap => plan.Algorithm.AveragesUpdates ? plan.WeightCap : null;
 
     /// <summary>Whether patients who do not train can change the weights: they choose the round, or a script may
     /// use them.</summary>
@@ -97,7 +97,7 @@ public sealed class TrainableModel(TrainingPlan plan)
     {
         if (plan.Model.IsProbe)
             return new TrainableModel(plan.With(estimatedDesign).AsTableModel());
-        if (!plan.IsDpAuto)
+        if (!plan.Algorithm.EstimatesInputs)
             return null;
         if (plan.Model.Network is { } network)
             return network.Terms.IsEmpty ? null : new TrainableModel(plan.With(estimatedDesign));
@@ -158,13 +158,6 @@ public sealed class TrainableModel(TrainingPlan plan)
     /// <summary>The first sign that the training did not go well, with what to check; null if there is none.</summary>
     public Fault? FindWarning(IReadOnlyList<RoundRecord> rounds) =>
         ConvergenceCheck.ListWarnings(plan, rounds).FirstOrDefault();
-
-    private string? DescribeOpenEnd()
-    {
-        if (plan.IsExactFit)
-            return "until convergence";
-        return plan.MinRounds < plan.Rounds ? $"{plan.MinRounds} to {plan.Rounds} rounds" : null;
-    }
 }
 
 /// <summary>How long a training takes.</summary>

@@ -1,10 +1,8 @@
 using System.Text.Json;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
-using FedActors.Learning.DpAuto;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
-using FedActors.Learning.Newton;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -58,11 +56,7 @@ internal static class TrainingBinder
     {
         var (inputs, target, formula) = settings.ListColumns();
         var model = settings.Model.ToPlan().With(new ModelDesign(target) { Inputs = inputs, Formula = formula });
-        model = model with
-        {
-            IsProbe =
-            model.Network?.Probe is not null && settings.Training is NewtonSettings or DpAutoSettings
-        };
+        model = model with { IsProbe = model.Network?.Probe is not null && settings.Training.FitsProbes };
 
         // Results lead with the chosen metric.
         var evaluation = settings.Evaluation;
@@ -125,20 +119,8 @@ internal static class TrainingBinder
     private static TrainingPlan WithDataIndependentDefaults(TrainingPlan plan)
     {
         var scaled = DataIndependentDefaults.Scale(plan.Model.Design, plan.Context.Columns);
-        var model = plan.Model.With(scaled);
-        if (plan.IsDpAuto || model.IsNetwork)
-            return plan with { Model = model };
-        // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
-        var terms = model.Features.Length - scaled.Marked.Length;
-        var squaredLength = Math.Max(terms, 1 + DataIndependentDefaults.GetMaxSquaredNorm(scaled));
-        plan = plan with { Model = model, Algorithm = plan.Algorithm.WithModelDefaults(model, squaredLength) };
-        if (!plan.Privacy.DerivesClip)
-            return plan;
-        return plan with
-        {
-            Context =
-            plan.Context.With(plan.Privacy with { Clip = DataIndependentDefaults.ChooseClip(scaled) })
-        };
+        plan = plan with { Model = plan.Model.With(scaled) };
+        return plan.Model.IsNetwork ? plan : plan.Algorithm.WithPrivateDefaults(plan);
     }
 
     // Weights fit only the inputs that they were trained on. So an earlier job also gives its centres and scales.
@@ -158,7 +140,7 @@ internal static class TrainingBinder
             throw WarmStartMetadata.CreateFault("The inputs of the earlier model are not those that the job asks for.");
         // dp-auto estimates the imputation values again, starting from the centres. Only a general network keeps the
         // earlier ones.
-        if (plan.IsDpAuto && !plan.Model.IsGeneralNetwork)
+        if (plan.Algorithm.EstimatesInputs && !plan.Model.IsGeneralNetwork)
         {
             var features = earlier.Features.Select(feature => feature with { Fill = feature.Centre });
             earlier = earlier with { Features = [.. features] };

@@ -52,8 +52,8 @@ public sealed record TrainingLimits(
         var algorithm = CheckAlgorithm(plan.Algorithm.Name);
         // The limits of a network's size are those of its files and of its environment.
         if (plan.Model.IsNetwork && plan.HasNoise)
-            return plan.IsDpAuto ? [algorithm] : [algorithm, CheckRange(plan), .. CheckSteps(plan)];
-        if (plan.IsExactFit || plan.IsDpAuto)
+            return plan.Algorithm.AveragesUpdates ? [algorithm, CheckRange(plan), .. CheckSteps(plan)] : [algorithm];
+        if (!plan.Algorithm.AveragesUpdates)
             return [algorithm, CheckWeights(plan.Model)];
         // A script or a graph can shape its update in any way, whatever the job's settings for steps are.
         if (!plan.Model.IsBuiltIn)
@@ -92,23 +92,24 @@ public sealed record TrainingLimits(
 
     private IEnumerable<RuleVerdict> CheckSteps(TrainingPlan plan)
     {
-        var training = plan.LocalSgd;
+        if (plan.Algorithm.Steps is not { } training)
+            yield break;
         var range = plan.SecureAggregation.Range;
-        var path = training.LocalSteps * training.LearningRate;
+        var path = training.Count * training.LearningRate;
         yield return Judge("minimum-range-per-path", range >= MinimumRangePerPath * path,
             $"range {Write(range)} for a path of {Write(path)} (local-steps times learning-rate)",
             $"at least {Write(MinimumRangePerPath)} times the path");
         yield return Judge("maximum-learning-rate", training.LearningRate <= MaximumLearningRate,
             $"learning-rate {Write(training.LearningRate)}", $"at most {Write(MaximumLearningRate)}");
-        yield return Judge("maximum-local-steps", training.LocalSteps <= MaximumLocalSteps,
-            $"{training.LocalSteps} local steps", $"at most {MaximumLocalSteps}");
+        yield return Judge("maximum-local-steps", training.Count <= MaximumLocalSteps,
+            $"{training.Count} local steps", $"at most {MaximumLocalSteps}");
         yield return CheckPenalty(plan);
 
         var mu = training.ProximalWeight;
         yield return Judge("maximum-proximal-mu", mu <= MaximumProximalMu,
             $"proximal-mu {Write(mu)}", $"at most {Write(MaximumProximalMu)}");
 
-        var size = training.MiniBatchSize;
+        var size = training.BatchSize;
         yield return Judge("minimum-batch-size", size is null || size >= MinimumBatchSize,
             size is null ? "batches of all patients" : $"batches of {size} patients", $"at least {MinimumBatchSize}");
     }
@@ -116,7 +117,7 @@ public sealed record TrainingLimits(
     // The rule waits until the patients are counted. No hospital answers a TrainingStep without their number.
     private RuleVerdict CheckPenalty(TrainingPlan plan)
     {
-        var l2 = plan.LocalSgd.L2;
+        var l2 = plan.Algorithm.Penalty;
         var isCounted = plan.Patients > 0;
         var patients = isCounted ? $"{plan.Patients} patients" : "patients who are not counted yet";
         return Judge("maximum-l2-per-patient", !isCounted || l2 <= MaximumL2PerPatient * plan.Patients,

@@ -1,7 +1,4 @@
 using FedActors.Core.Results;
-using FedActors.Learning.DpAuto;
-using FedActors.Learning.FedAvg;
-using FedActors.Learning.FedSgd;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 
@@ -25,19 +22,9 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
         // The size of a word does not depend on the number of rows, once they have been counted.
         var bits = TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);
         var workload = new TrainingWorkload((long)job.Model.Layout.Length * bits / 8, job.Rounds, Passes: null);
-        return job.Algorithm switch
-        {
-            _ when job.Model.IsScript => workload,
-            DpAutoSettings => workload with { Passes = 1 },
-            LocalSgdSettings steps when job.HasNoise =>
-                workload with { Passes = steps.LocalSteps * job.Privacy.SamplingRate },
-            FedSgdSettings settings => workload with
-            {
-                Passes = settings.GetBatchFraction(allRows: long.MaxValue),
-                GrowsForFewRows = settings.Epochs is null,
-            },
-            FedAvgSettings settings => workload with { Passes = settings.Epochs ?? 1 },
-            _ => workload,
-        };
+        if (job.Model.IsScript)
+            return workload;
+        var (passes, growsForFewRows) = job.Algorithm.CountPasses(job);
+        return workload with { Passes = passes, GrowsForFewRows = growsForFewRows };
     }
 }

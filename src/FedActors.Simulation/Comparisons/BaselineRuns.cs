@@ -56,11 +56,11 @@ internal sealed class BaselineRuns(FederatedData data, TrainableModel model, dou
         // The runs with all patients take the longest, so they start first. An exact fit is the same in both.
         List<HospitalData[]> runs =
             [[PoolHospitals()], .. data.Hospitals.Select(hospitalData => new[] { hospitalData })];
-        if (HasNoise && !_job.IsExactFit)
+        if (HasNoise && !_job.IsExact)
             runs.Insert(0, [.. data.Hospitals]);
         var models = new EvaluatedModel[runs.Count];
         var firstLocalRun = runs.Count - data.Hospitals.Length;
-        var isAdapted = _job.IsExactFit && (HasNoise || _job.HasProbeFeatures);
+        var isAdapted = _job.IsExact && (HasNoise || _job.HasProbeFeatures);
         var local = isAdapted ? new LocalModels(data, model.Metadata.Design, threshold) : null;
         var lastClaimedRun = -1;
 

@@ -15,7 +15,7 @@ public sealed class TrainingStepTests
     {
         var small = TestPlans.Small(algorithm: Algorithm.FedAvg);
         var plan = small.Bind();
-        var run = small.Open(_ => TrainKind.CreateRounds(plan));
+        var run = small.Open(_ => TestPlans.CreateRounds(plan));
 
         var step = run.NextStep(run.Start(GlobalModel.None))!;
 

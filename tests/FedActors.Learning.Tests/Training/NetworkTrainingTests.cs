@@ -108,7 +108,7 @@ public sealed class NetworkTrainingTests
     public async Task Scripts_that_name_far_fewer_patients_than_the_job_has_get_a_finer_scale()
     {
         var federation = new Federation([5, 5, 5], total: 6000);
-        var rounds = TrainKind.CreateRounds(federation.Plan with { Evaluation = new() { ByHospitals = false } });
+        var rounds = TestPlans.CreateRounds(federation.Plan with { Evaluation = new() { ByHospitals = false } });
         var start = AnalysisState.Empty with { Weights = federation.Model };
 
         var sum = await federation.RunAsync((_, _) => 1);
@@ -124,7 +124,7 @@ public sealed class NetworkTrainingTests
     {
         var federation = new Federation([5, 5, 5], total: 6000);
         var plan = federation.Plan with { Evaluation = new() { ByHospitals = false } };
-        var rounds = TrainKind.CreateRounds(plan with { Algorithm = plan.Algorithm with { Rounds = 1 } });
+        var rounds = TestPlans.CreateRounds(plan with { Algorithm = plan.Algorithm with { Rounds = 1 } });
         var start = AnalysisState.Empty with { Weights = federation.Model };
 
         var sum = await federation.RunAsync((_, weights) => weights[Weight] += change);
@@ -169,7 +169,7 @@ public sealed class NetworkTrainingTests
     public async Task A_statistic_beyond_its_range_stops_the_job()
     {
         var federation = new Federation(Algorithm.FedAvg);
-        var rounds = TrainKind.CreateRounds(federation.Plan with { Evaluation = new() { ByHospitals = false } });
+        var rounds = TestPlans.CreateRounds(federation.Plan with { Evaluation = new() { ByHospitals = false } });
         var start = AnalysisState.Empty with { Weights = federation.Model };
 
         var sum = await federation.RunAsync((_, weights) => weights[Variance] = 1e12f);
