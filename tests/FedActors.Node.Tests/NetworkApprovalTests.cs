@@ -45,7 +45,7 @@ public sealed class NetworkApprovalTests : IDisposable
     }
 
     // The network has three weights.
-    [TestCase("", "fedsgd", "24 B per round in each direction, or 12.0 kB in 500 rounds", "a random 4% of")]
+    [TestCase("", "fedsgd", "8 B per round in each direction, or 4.0 kB in 500 rounds", "a random 4% of")]
     [TestCase("training.learning-rate = 0.1", "fedsgd", "500 rounds", "a random 4% of")]
     [TestCase("training { algorithm = fedsgd, rounds = 40 }", "fedsgd", "40 rounds", "a random 50% of")]
     [TestCase("training.rounds = 40", "fedavg", "12 B per round", "all training rows")]

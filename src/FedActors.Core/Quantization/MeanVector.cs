@@ -31,6 +31,9 @@ public sealed class MeanVector : IEnumerable<double>
     /// <summary>Whether each number is +0. This converts none of them.</summary>
     public bool IsZero => !_words.Span.ContainsAnyExcept((byte)0);
 
+    /// <summary>The sums as they arrived, for a step that has packed its own 64-bit words.</summary>
+    public ReadOnlySpan<long> Words => MemoryMarshal.Cast<byte, long>(_words.Span);
+
     /// <summary>A copy of these numbers.</summary>
     public static MeanVector Create(ReadOnlySpan<double> numbers) =>
         FromDoubles(MemoryMarshal.AsBytes(numbers).ToArray());

@@ -209,6 +209,7 @@ public sealed class AnalysisRun
         {
             Noise = deviation,
             Participants = round.Participants,
+            MaxParties = round.Parties,
             Step = round.Step as SumStep,
         };
         decrypted.Step?.RequireAnswers(sum);

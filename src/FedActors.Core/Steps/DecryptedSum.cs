@@ -33,6 +33,9 @@ public sealed record DecryptedSum(DecodedSum Decoded)
     /// <summary>The hospitals that were asked, sorted.</summary>
     public ImmutableArray<HospitalId> Participants { get; init; } = [];
 
+    /// <summary>The most hospitals that the step's code had room for.</summary>
+    public int MaxParties { get; init; }
+
     internal SumStep? Step { get; init; }
 }
 

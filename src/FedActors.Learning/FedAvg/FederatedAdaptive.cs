@@ -37,14 +37,11 @@ internal enum SecondMoment
 internal sealed class FederatedAdaptive(SecondMoment moment, double rate, double beta1, double beta2, double tau)
     : IServerOptimizer
 {
-    /// <summary>The second moment before the first round; null for tau².</summary>
-    public double? InitialSecondMoment { get; init; }
-
     /// <inheritdoc />
     public double[] CreateInitialState(int parameters)
     {
         var state = new double[parameters * (HasMomentum ? 2 : 1)];
-        state.AsSpan(state.Length - parameters).Fill(InitialSecondMoment ?? tau * tau);
+        state.AsSpan(state.Length - parameters).Fill(tau * tau);
         return state;
     }
 

@@ -5,13 +5,12 @@
 //            up therefore gives a very small hospital a less noisy gradient, but no more influence.
 //  Source:   McMahan et al., AISTATS 2017, section 2. The steps are those of PyTorch's AdamW and SGD.
 
-using FedActors.Core.Numerics;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
 using FedActors.Learning.FedAvg;
+using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
-using FedActors.Learning.Rounds;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Protocol.Text;
@@ -25,18 +24,11 @@ namespace FedActors.Learning.FedSgd;
 [Caption("federated SGD, with one gradient per round")]
 internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
 {
-    /// <summary>A network with more trainable parameters would need too much traffic for this to be the default.
-    /// </summary>
-    public const int MaxDefaultParameters = 1_000_000;
-
     private const double DefaultPasses = 20;
     private const int DefaultEvaluations = 20;
 
     // The learning rate grows with the square root of the batch size (Malladi et al., NeurIPS 2022), up to this factor.
     private const double MaxRateFactor = 4;
-
-    // The same as in the local steps of FedAvg. Adam's constants are PyTorch's defaults.
-    private const double Momentum = 0.9, Beta1 = 0.9, Beta2 = 0.999, Epsilon = 1e-8;
 
     [Setting(LocalSgdSettings.MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     [Caption("Learning rate")]
@@ -58,8 +50,8 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     [Caption("Weight decay")]
     public double? WeightDecay { get; init; }
 
-    /// <summary>The encoding that gradients need. They range from Adam's epsilon to the size of an unscaled target,
-    /// which 32 bits cannot span, and a large hospital must keep its full weight.</summary>
+    /// <summary>The encoding that gradients need. Each word holds several of them, they can be as large as an unscaled
+    /// target, and a large hospital must keep its full weight.</summary>
     public static SecureAggregationPlan Encoding { get; } = new() { RingBits = 64, Range = 1e6, WeightCap = 1 << 20 };
 
     internal override bool SamplesLoss => true;
@@ -67,6 +59,8 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     internal override int? EvaluationInterval => Math.Max(1, Rounds / DefaultEvaluations);
 
     internal override string UpdateName => "mini-batch gradients";
+
+    internal override int UpdateCounts => 1;
 
     private bool UsesAdam => Optimizer != OptimizerKind.Sgd;
 
@@ -99,19 +93,23 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
                 Key, "fedsgd trains only PyTorch networks, and only without differential privacy.",
                 "Remove the key. With differential privacy, the default also sends one gradient in each round.");
         if (plan.SecureAggregation.RingBits != Encoding.RingBits)
-            yield return DescribeConflict("secure-aggregation.ring-bits", "The gradients of fedsgd need 64 bits.",
+            yield return DescribeConflict(
+                "secure-aggregation.ring-bits", "fedsgd packs its gradients into words of 64 bits.",
                 "Remove the key, or set training.algorithm = fedavg.");
     }
 
     internal override IAnalysis CreateTraining(TrainingPlan plan, Func<AnalysisState, TrainingPlan> resolvePlan) =>
-        new TrainingRounds(plan, resolvePlan);
+        new AnalysisSequence(new GradientSizeStage(plan, resolvePlan), new FedSgdRounds(plan, resolvePlan));
 
     internal override ValueTask<TrainingResult> TrainNetworkAsync(
         TrainingTask task, NetworkModel network, PatientRecords records, Memory<byte> update,
         CancellationToken cancellationToken) =>
         new MiniBatchGradient(this, network, task).RunAsync(records, update, cancellationToken);
 
-    // Gradients need every bit, and no hospital has more rows than all of them together.
+    internal override int CountWords(ModelLayout layout, int hospitals) =>
+        new PackedWords(hospitals).CountWords(layout.Length);
+
+    // The range must hold for every hospital, and none has more rows than all of them together.
     internal override int? ChooseTypicalWeight(TrainingPlan plan) =>
         plan.Patients > 0 ? (int)Math.Min(plan.Patients, plan.WeightCap) : null;
 
@@ -123,18 +121,7 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     internal override IServerOptimizer CreateServerOptimizer(TrainingPlan plan, int round)
     {
         var rate = ChooseRate(plan) * FedAvgSettings.GetDecayFactor(Schedule, (round - 1.0) / Rounds);
-        var decay = WeightDecay ?? 0;
-        if (!UsesAdam)
-            return new WeightDecay(new ServerMomentum(rate, Momentum), shrinkage: 0, penalty: decay);
-
-        // Adam's bias correction is folded into its rate and its epsilon: Kingma and Ba, ICLR 2015, section 2.
-        var correction = Math.Sqrt(1 - PortableMath.Raise(Beta2, round));
-        var correctedRate = rate * correction / (1 - PortableMath.Raise(Beta1, round));
-        var adam = new FederatedAdaptive(SecondMoment.Adam, correctedRate, Beta1, Beta2, tau: Epsilon * correction)
-        {
-            InitialSecondMoment = 0,
-        };
-        return new WeightDecay(adam, shrinkage: rate * decay, penalty: 0);
+        return new TorchOptimizer(Optimizer, rate, WeightDecay ?? 0, step: round);
     }
 
     /// <summary>Ordinary mini-batch training with the same optimiser. It makes at least the default number of passes,

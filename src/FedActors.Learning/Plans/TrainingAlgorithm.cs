@@ -21,9 +21,8 @@ namespace FedActors.Learning.Plans;
 /// <param name="Rounds">The most rounds that improve the model.</param>
 [Setting(
     "How the model is trained. Each algorithm has its own keys. With differential privacy, the default is dp-auto. "
-    + "Without it, the default is newton for a regression or a linear probe, fedsgd for any other torch model with at "
-    + "most a million trainable parameters, and otherwise fedavg. A torch model also gets fedavg if the job sets "
-    + "rounds or epochs. See docs/research/training.md.")]
+    + "Without it, the default is newton for a regression or a linear probe, fedsgd for any other torch model, and "
+    + "otherwise fedavg. A torch model also gets fedavg if the job sets rounds or epochs. See docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(NewtonSettings), "newton")]
 [JsonDerivedType(typeof(DpAutoSettings), "dp-auto")]
@@ -96,14 +95,15 @@ public abstract record TrainingAlgorithm(
     /// <summary>What a hospital sends about the weights, for the approval page.</summary>
     internal virtual string UpdateName => "changes";
 
+    /// <summary>The whole numbers that accompany an update.</summary>
+    internal virtual int UpdateCounts => 0;
+
     /// <summary>How long the training takes, if <see cref="Rounds"/> is only a limit; otherwise null.</summary>
     internal virtual string? OpenEnd => MinRounds < Rounds ? $"{MinRounds} to {Rounds} rounds" : null;
 
     /// <summary>The job with the default algorithm of a network without differential privacy.</summary>
     internal static TrainingPlan WithNetworkDefault(TrainingPlan plan)
     {
-        if (plan.Model.Layout.Length > FedSgdSettings.MaxDefaultParameters)
-            return plan;
         var settings = plan.Context.Settings with { SecureAggregation = FedSgdSettings.Encoding };
         return plan with { Context = plan.Context with { Settings = settings }, Algorithm = new FedSgdSettings() };
     }
@@ -119,9 +119,7 @@ public abstract record TrainingAlgorithm(
             return new NewtonSettings();
         if (model.Network?.Probe is not null && !setsLength)
             return new NewtonSettings();
-        var isSmallNetwork =
-            model.Network is not null && model.ToPlan().Layout.Length <= FedSgdSettings.MaxDefaultParameters;
-        return isSmallNetwork && !setsLength ? new FedSgdSettings() : new FedAvgSettings();
+        return model.Network is not null && !setsLength ? new FedSgdSettings() : new FedAvgSettings();
     }
 
     /// <summary>The algorithm with its defaults for this model and this privacy.</summary>
@@ -184,6 +182,9 @@ public abstract record TrainingAlgorithm(
             Rounds = Rounds,
             RingBits = plan.Privacy.IsDistributed ? plan.SecureAggregation.RingBits : null,
         };
+
+    /// <summary>The words of the secure sum that a hospital's update takes.</summary>
+    internal virtual int CountWords(ModelLayout layout, int hospitals) => layout.Length;
 
     /// <summary>The weight that the fixed-point scale must suit; null for that of an average hospital.</summary>
     internal virtual int? ChooseTypicalWeight(TrainingPlan plan) => null;

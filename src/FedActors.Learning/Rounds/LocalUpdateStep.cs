@@ -11,7 +11,7 @@ namespace FedActors.Learning.Rounds;
 
 /// <summary>A training round without differential privacy. The hospital's <see cref="ITrainer"/> computes an update,
 /// which this step encodes in fixed point for secure aggregation.</summary>
-internal sealed record LocalUpdateStep : TrainingStep
+internal record LocalUpdateStep : TrainingStep
 {
     public LocalUpdateStep(TrainingPlan plan, int round, GlobalModel weights) : base(plan, round, weights)
     {
@@ -22,7 +22,7 @@ internal sealed record LocalUpdateStep : TrainingStep
     public override async ValueTask<StepOutcome> AnswerAsync(
         StepInput input, Memory<byte> encoded, CancellationToken cancellationToken)
     {
-        var encoding = input.Encoding;
+        var encoding = CreateCode(input);
         using var update = new UpdateBuffer(Layout, encoding, encoded);
         var result = Plan.Model.IsBuiltIn
             ? await TrainOrSendZerosAsync(input, update.Bytes, cancellationToken)
@@ -34,12 +34,15 @@ internal sealed record LocalUpdateStep : TrainingStep
         var details = new UpdateDetails(weight)
         {
             HasFailed = result.HasFailed,
-            Counts = encoding.Counts > 0 ? [restarts] : [],
+            Counts = Plan.Model.IsScript ? [restarts] : [],
             Loss = double.IsFinite(result.Loss) ? result.Loss : null,
         };
         new UpdateEncoder(Layout, encoding, Weights).Encode(Layout.Element, update.Bytes.Span, details, encoded.Span);
         return new StepOutcome(details.HasFailed, result.Cause);
     }
+
+    /// <summary>The code in which this hospital writes its update.</summary>
+    protected virtual UpdateEncoding CreateCode(StepInput input) => input.Encoding;
 
     // A patient's values may make a built-in model diverge or throw. The hospital then sends zeros with its usual
     // weight, and the failure shows only in a masked count.

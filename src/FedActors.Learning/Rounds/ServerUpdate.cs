@@ -28,6 +28,9 @@ internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layou
     /// block.</summary>
     public bool NeedsWholeModel { get; init; }
 
+    /// <summary>Reads the mean update from an index on, if the sum does not hold one number for each weight.</summary>
+    public Action<int, Span<double>>? Unpack { get; init; }
+
     private ElementType Element => layout.Element;
 
     /// <summary>The model for the first round: these parameters, and the strategy's first state.</summary>
@@ -56,7 +59,7 @@ internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layou
     /// </exception>
     public GlobalModel Advance(GlobalModel model, DecodedSum sum)
     {
-        var sumFits = sum.Mean.Length == (NoisyLength ?? layout.Length);
+        var sumFits = Unpack is not null || sum.Mean.Length == (NoisyLength ?? layout.Length);
         var modelFits = model.Length == layout.Length && model.StateLength == _initialState.Length * layout.Length;
         if (!sumFits || !modelFits)
             throw new ArgumentException(
@@ -89,6 +92,7 @@ internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layou
 
     private void UpdateWeights(int first, int count, int blockLength, DecodedSum sum, Span<byte> content)
     {
+        var readMean = Unpack ?? sum.Mean.Read;
         var weightBlock = new double[blockLength];
         var meanBlock = new double[blockLength];
         var stateBlock = new double[_initialState.Length * blockLength];
@@ -101,7 +105,7 @@ internal sealed class ServerUpdate(IServerOptimizer optimizer, ModelLayout layou
             var mean = meanBlock.AsMemory(0, length);
             var state = stateBlock.AsSpan(0, _initialState.Length * length);
             Element.Read(stored, weights);
-            sum.Mean.Read(offset, mean.Span);
+            readMean(offset, mean.Span);
             for (var vector = 0; vector < _initialState.Length; vector++)
                 Element.Read(content[LocateState(vector, offset, length)], state.Slice(vector * length, length));
 

@@ -27,8 +27,8 @@ internal static class TrainingEncoding
         var layout = plan.Model.Layout;
         var ringBits = ChooseRingBits(plan, hospitals);
         var typicalWeight = reportedWeight ?? ChooseTypicalWeight(plan, hospitals, ringBits);
-        var values = plan.Noise?.Dimension ?? layout.Length;
-        var counts = plan.Model.IsScript && !plan.HasNoise ? 1 : 0;               // see ScriptHistory
+        var values = plan.Noise?.Dimension ?? plan.Algorithm.CountWords(layout, hospitals);
+        var counts = plan.Model.IsScript && !plan.HasNoise ? 1 : plan.Algorithm.UpdateCounts;  // see ScriptHistory
         var encoding = new FixedPointEncoding(ringBits, hospitals, plan.WeightCap, rules.Range, values, counts,
             RingParameters.MaxFractionBits, typicalWeight);
         return plan.HasNoise

@@ -21,7 +21,8 @@ public sealed record TrainingWorkload(long BytesPerRound, int Rounds, double? Pa
             return null;
         // The size of a word does not depend on the number of rows, once they have been counted.
         var bits = TrainingEncoding.ChooseRingBits(job with { Patients = 1 }, hospitals);
-        var workload = new TrainingWorkload((long)job.Model.Layout.Length * bits / 8, job.Rounds, Passes: null);
+        long words = job.Algorithm.CountWords(job.Model.Layout, hospitals);
+        var workload = new TrainingWorkload(words * bits / 8, job.Rounds, Passes: null);
         if (job.Model.IsScript)
             return workload;
         var (passes, growsForFewRows) = job.Algorithm.CountPasses(job);
