@@ -23,6 +23,10 @@ public sealed class ModelMetrics
     /// <summary>The 95% confidence interval of <see cref="Auroc"/>.</summary>
     public (double Low, double High)? AurocInterval => ToPair(_metrics.AurocInterval ?? _metrics.MacroAurocInterval);
 
+    /// <summary>The AUROC over patients, from their mean predictions. Null unless some patient has several rows, and
+    /// all rows of each patient have the same outcome.</summary>
+    public double? PatientAuroc => _metrics.PatientAuroc;
+
     /// <summary>The proportion of correct predictions, from 0 to 1.</summary>
     public double? Accuracy => _metrics.Accuracy;
 

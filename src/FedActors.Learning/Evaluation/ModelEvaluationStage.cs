@@ -32,7 +32,10 @@ internal sealed class ModelEvaluationStage(TrainingPlan asSigned, Func<AnalysisS
             MorePatients = "Hold out more patients, or none.",
             CountPatients = state => jobIn(state).PersonCount,
         };
-        return new AnalysisSequence(evaluation, new PublicationStage(new AnalysisLimits(0), WarnOfModel));
+        var ofPatients =
+            new PatientAurocStage(asSigned.Context, CreateModel) { CountPatients = evaluation.CountPatients };
+        return new AnalysisSequence(
+            evaluation, ofPatients, new PublicationStage(new AnalysisLimits(0), WarnOfModel));
     }
 
     /// <summary>The test by class and subgroup. It follows all tests of the whole.</summary>

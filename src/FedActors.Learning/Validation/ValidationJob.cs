@@ -77,6 +77,7 @@ internal sealed class ValidationJob
                 MaxVectorLengths =
                     EvaluationQuestion.GetMaxVectorLengths(_subject.Goal.Target, [.. _decisionThresholds]),
             };
+            yield return new PatientAurocStage(_job, CreateModel);
         }
 
         if (_second is not null)

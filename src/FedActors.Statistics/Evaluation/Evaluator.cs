@@ -75,7 +75,11 @@ public abstract class Evaluator
         var ranking = Ranking.RankExactly(rows, evaluator.RankedOutputs);
         var vector = SumVector.Create(0, RatioSums.Length * evaluator.MetricRatios);
         evaluator.AccumulateMetrics(rows, ranking, vector);
-        return evaluator.WithCounts(evaluator.ReadMetrics(vector, ranking.Ranks), vector);
+        var metrics = evaluator.WithCounts(evaluator.ReadMetrics(vector, ranking.Ranks), vector);
+        var hasRepeats = rows.CountPatients(rows.Truth.Rows) < rows.Truth.Rows;
+        if (evaluator.RankedOutputs == 0 || !hasRepeats || !rows.HasOneOutcomePerPatient())
+            return metrics;
+        return metrics.WithPatientAuroc(Estimate(rows.AveragePatients()));
     }
 
     /// <summary>Both sums of a job's end, for rows that are all available locally. A simulation does so for patients of

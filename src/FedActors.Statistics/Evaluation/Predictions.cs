@@ -126,6 +126,25 @@ public sealed record Predictions
         return correct / Outputs;
     }
 
+    /// <summary>Whether each patient has the same outcome in all their cases. False if a script's cases cannot be
+    /// traced to patients.</summary>
+    public bool HasOneOutcomePerPatient()
+    {
+        return Match == OutcomeMatch.SameRows && ListCasesByPatient().All(AreAlike);
+
+        bool AreAlike(int[] cases) => Enumerable.Range(0, Outputs)
+            .All(output => cases.All(row => IsPositive(row, output) == IsPositive(cases[0], output)));
+    }
+
+    /// <summary>One case for each patient, with their mean prediction and the outcome of their first case.</summary>
+    public Predictions AveragePatients()
+    {
+        var patients = ListCasesByPatient().ToList();
+        var outputs = Enumerable.Range(0, Outputs);
+        double[] means = [.. patients.SelectMany(cases => outputs.Select(k => cases.Average(row => GetValue(row, k))))];
+        return new Predictions(means, Truth.Select([.. patients.Select(cases => cases[0])]));
+    }
+
     /// <summary>Some of the cases, without what a script has measured itself.</summary>
     /// <param name="cases">Ascending.</param>
     public Predictions Select(int[] cases)
@@ -142,6 +161,9 @@ public sealed record Predictions
         }
         return new Predictions(answers, Truth.Select(cases)) { Patients = patients };
     }
+
+    private IEnumerable<int[]> ListCasesByPatient() =>
+        Enumerable.Range(0, Truth.Rows).GroupBy(row => CountPatients(row + 1), (_, cases) => cases.ToArray());
 }
 
 /// <summary>How the outcomes that a script sent compare with the target's column.</summary>

@@ -39,6 +39,9 @@ public record EvaluatedMetrics : Metrics
     public Interval? MacroAurocInterval { get; init; }
 
     [JsonPropertyOrder(1)]
+    public Interval? PatientAurocInterval { get; init; }
+
+    [JsonPropertyOrder(1)]
     public Interval? AccuracyInterval { get; init; }
 
     [JsonPropertyOrder(1)]
@@ -57,11 +60,21 @@ public record EvaluatedMetrics : Metrics
     [JsonIgnore]
     public Interval? MainInterval => FindInterval(List()[0]);
 
+    /// <summary>These metrics with the AUROC over patients, if it is defined.</summary>
+    /// <param name="ofPatients">The metrics of the patients' mean predictions.</param>
+    internal EvaluatedMetrics WithPatientAuroc(EvaluatedMetrics ofPatients)
+    {
+        var auroc = ofPatients.Auroc ?? ofPatients.MacroAuroc ?? double.NaN;
+        var interval = ofPatients.AurocInterval ?? ofPatients.MacroAurocInterval;
+        return double.IsNaN(auroc) ? this : this with { PatientAuroc = auroc, PatientAurocInterval = interval };
+    }
+
     /// <inheritdoc />
     public override Interval? FindInterval(Metric metric) => metric.Name switch
     {
         _ when FindCustom(metric) is { } own => own.FindInterval(),
         "auroc" => AurocInterval,
+        "patient-auroc" => PatientAurocInterval ?? AurocInterval ?? MacroAurocInterval,
         "macro-auroc" => MacroAurocInterval,
         "accuracy" => AccuracyInterval,
         "sensitivity" => SensitivityInterval,

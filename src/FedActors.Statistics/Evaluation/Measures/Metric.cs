@@ -45,6 +45,9 @@ public sealed record Metric(
 
     public static Metric MacroAuroc { get; } = new("macro-auroc", 0, 1, IsHigherBetter: true);
 
+    /// <summary>Leads the metrics if patients have several rows with one outcome. No job can choose it.</summary>
+    public static Metric PatientAuroc { get; } = new("patient-auroc", 0, 1, IsHigherBetter: true);
+
     public static Metric Rmse { get; } = new("rmse", 0, double.PositiveInfinity, IsHigherBetter: false);
 
     public static Metric RSquared { get; } = new("r-squared", double.NegativeInfinity, 1, IsHigherBetter: true);

@@ -22,6 +22,8 @@ public sealed record MetricInfo(string Name, string Meaning, bool IsPercent = fa
             IsPercent: true),
         [Metric.MacroAuroc] = new("Macro AUROC",
             "The AUROC of each class against the others, averaged over the classes: 1 is perfect, 0.5 is chance."),
+        [Metric.PatientAuroc] = new("Patient AUROC",
+            "The AUROC over patients, from the mean prediction of each patient's rows: 1 is perfect, 0.5 is chance."),
         [Metric.Rmse] = new("RMSE",
             "The root mean squared error, in the units of the predicted number. Lower is better."),
         [Metric.RSquared] = new("R²",

@@ -19,6 +19,10 @@ public record Metrics
     /// case or every case has.</summary>
     public double? MacroAuroc { get; init; }
 
+    /// <summary>The AUROC or macro AUROC of the patients' mean predictions. Null unless some patient has several rows,
+    /// and each patient has one outcome.</summary>
+    public double? PatientAuroc { get; init; }
+
     public double? AurocError { get; init; }
 
     /// <summary>The proportion of correct predictions, by the threshold of the evaluation or by the most probable
@@ -85,7 +89,8 @@ public record Metrics
 
     /// <summary>The first declared metric, or else the first metric of the model's outcome.</summary>
     [JsonIgnore]
-    public double? Main => Own is [var first, ..] ? first.Mean : MacroAuroc ?? Rmse ?? CIndex ?? Auroc ?? Accuracy;
+    public double? Main =>
+        Own is [var first, ..] ? first.Mean : PatientAuroc ?? MacroAuroc ?? Rmse ?? CIndex ?? Auroc ?? Accuracy;
 
     // With differential privacy, a rare class can be too small for an AUROC.
     private bool HasOnlyAccuracy => this is { Accuracy: not null, Auroc: null, MacroAuroc: null, LogLoss: null };
@@ -130,11 +135,14 @@ public record Metrics
     public ImmutableArray<Metric> List()
     {
         var builtInMetrics = HasOnlyAccuracy ? [Metric.Accuracy] : Metric.ListFor(Outcome);
+        if (PatientAuroc is not null)
+            builtInMetrics = builtInMetrics.Insert(0, Metric.PatientAuroc);
         return [.. Own.Select(custom => custom.Metric).Concat(builtInMetrics).DistinctBy(metric => metric.Name)];
     }
 
-    /// <summary>The metrics for one line of progress: the declared ones, and the first one of the outcome.</summary>
-    public ImmutableArray<Metric> ListLeading() => [.. List().Take(Own.Length + 1)];
+    /// <summary>The metrics for one line of progress: the declared ones, the AUROC over patients, and the first one of
+    /// the outcome.</summary>
+    public ImmutableArray<Metric> ListLeading() => [.. List().Take(Own.Length + (PatientAuroc is null ? 1 : 2))];
 
     /// <summary>The value of a metric; NaN if there is none.</summary>
     public double GetValue(Metric metric) => FindCustom(metric)?.Mean ?? metric.Name switch
@@ -145,6 +153,8 @@ public record Metrics
         "sensitivity" => Sensitivity,
         "specificity" => Specificity,
         "macro-auroc" => MacroAuroc,
+        // Among some of the patients, such as one hospital's, each may have a single row.
+        "patient-auroc" => PatientAuroc ?? Auroc ?? MacroAuroc,
         "rmse" => Rmse,
         "r-squared" => RSquared,
         "c-index" => CIndex,
@@ -193,6 +203,7 @@ public record Metrics
         {
             Auroc = all.Average(item => item.Auroc),
             MacroAuroc = all.Average(item => item.MacroAuroc),
+            PatientAuroc = all.Average(item => item.PatientAuroc),
             Accuracy = all.Average(item => item.Accuracy),
             LogLoss = all.Average(item => item.LogLoss),
             Sensitivity = all.Average(item => item.Sensitivity),
