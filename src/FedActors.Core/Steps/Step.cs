@@ -91,6 +91,9 @@ public sealed record StepInput(HospitalId Hospital, IJobData Data, FixedPointEnc
     /// <summary>The source of the words that replace a withheld answer.</summary>
     public IRandomSource Random { get; init; } = SecureRandomSource.Instance;
 
+    /// <summary>Null if the host keeps nothing between rounds.</summary>
+    public ILocalState? LocalState { get; init; }
+
     /// <summary>Receives the progress. The hub never gets it, because it can reveal the number of patients.</summary>
     public IProgress<StepProgress>? Progress { get; init; }
 }

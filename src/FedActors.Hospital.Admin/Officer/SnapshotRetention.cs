@@ -65,7 +65,7 @@ public sealed class SnapshotRetention(DataOfficer officer)
     {
         var folder = new JobFolder(Path.Combine(officer.Node.Data, JobFolder.Name));
         var isApproved = study.FindVerdict(confirmed) == Verdict.Approved;
-        JobFileKind[] ofRounds = [JobFileKind.Keys, JobFileKind.State, JobFileKind.Vector];
+        JobFileKind[] ofRounds = [JobFileKind.Keys, JobFileKind.State, JobFileKind.Vector, JobFileKind.Local];
         var files = study.Plan.HasEnded(confirmed) ? Enum.GetValues<JobFileKind>() : ofRounds;
         foreach (var job in study.Jobs.Where(job => !isApproved || job.Decision is { IsApproved: false }))
         {

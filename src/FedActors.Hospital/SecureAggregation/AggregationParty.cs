@@ -425,6 +425,7 @@ internal sealed class AggregationParty(ISumProtection protection, JobBuffers buf
     {
         ClearCachedUpdate();
         context.Site.Store.Delete(context.JobName, JobFileKind.Vector);
+        new LocalStateFile(context.Site, context.JobName).Delete();
         context.Site.Store.Delete(context.JobName, JobFileKind.State);
         context.Site.Store.Delete(context.JobName, JobFileKind.Keys);
         return true;

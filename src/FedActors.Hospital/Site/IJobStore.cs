@@ -29,6 +29,9 @@ public enum JobFileKind
 
     /// <summary>The <see cref="ClosedSubmissions"/>. Kept until the study ends.</summary>
     Closed = 7,
+
+    /// <summary>What an algorithm keeps at this hospital between rounds. Deleted with the keys.</summary>
+    Local = 8,
 }
 
 /// <summary>

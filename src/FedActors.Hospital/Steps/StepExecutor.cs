@@ -326,6 +326,7 @@ internal sealed class StepExecutor(HospitalSite site, Action<Effect.Log> log)
         var input = new StepInput(site.Hospital, data, encoding, readiness.Patients)
         {
             Noise = noise,
+            LocalState = noise is null ? new LocalStateFile(site, id.Job) : null,
             Progress = Watch(id),
         };
 

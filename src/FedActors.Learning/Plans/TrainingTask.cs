@@ -13,6 +13,15 @@ public sealed record TrainingTask(TrainingPlan Plan, int Round, ReadOnlyMemory<b
     /// </summary>
     public Digest? ModelHash { get; init; }
 
+    /// <summary>The state of the server optimiser, in numbers of the layout's type.</summary>
+    public ReadOnlyMemory<byte> ServerState { get; init; }
+
+    /// <summary>The most hospitals that a round invites.</summary>
+    public int Hospitals { get; init; } = 1;
+
+    /// <inheritdoc cref="StepInput.LocalState"/>
+    public ILocalState? LocalState { get; init; }
+
     /// <summary>Receives the number of finished steps. The hub never gets this number, because it can reveal the
     /// number of patients.</summary>
     public IProgress<StepProgress>? Progress { get; init; }

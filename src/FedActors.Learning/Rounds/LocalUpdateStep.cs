@@ -68,8 +68,8 @@ internal record LocalUpdateStep : TrainingStep
         return new TrainingResult(input.Patients, double.PositiveInfinity, HasFailed: true) { Cause = cause };
     }
 
-    // If a script or a network fails, the hospital leaves the round.
-    private async ValueTask<TrainingResult> TrainOrLeaveRoundAsync(
+    /// <summary>If a script or a network fails, the hospital leaves the round.</summary>
+    protected async ValueTask<TrainingResult> TrainOrLeaveRoundAsync(
         StepInput input, Memory<byte> update, CancellationToken cancellationToken)
     {
         var result = await TrainAsync(input, update, cancellationToken);
@@ -85,6 +85,9 @@ internal record LocalUpdateStep : TrainingStep
         var task = new TrainingTask(Plan, Iteration, Weights.ParameterBytes(), seed)
         {
             ModelHash = Weights.Hash,
+            ServerState = Weights.ToBytes().AsMemory()[Weights.ParameterBytes().Length..],
+            Hospitals = input.Encoding.Parties,
+            LocalState = input.LocalState,
             Progress = input.Progress,
         };
         return input.Data.Trainer.TrainAsync(task, update, cancellationToken);
