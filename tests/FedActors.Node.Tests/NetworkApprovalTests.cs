@@ -48,8 +48,9 @@ public sealed class NetworkApprovalTests : IDisposable
     [TestCase("", "fedsgd", "8 B per round in each direction, or 4.0 kB in 500 rounds", "a random 4% of")]
     [TestCase("training.learning-rate = 0.1", "fedsgd", "500 rounds", "a random 4% of")]
     [TestCase("training { algorithm = fedsgd, rounds = 40 }", "fedsgd", "40 rounds", "a random 50% of")]
-    [TestCase("training.rounds = 40", "fedavg", "12 B per round", "all training rows")]
-    [TestCase("training.epochs = 0.5", "fedavg", "20 rounds", "a random 50% of")]
+    [TestCase("training { algorithm = fedavg, rounds = 40 }", "fedavg", "12 B per round", "all training rows")]
+    [TestCase("training.rounds = 40", "scaffold", "24 B per round", "a random 50% of")]
+    [TestCase("training.epochs = 0.5", "scaffold", "20 rounds", "a random 50% of")]
     public void The_page_gives_the_traffic_and_the_rows_of_the_jobs_algorithm(
         string keys, string algorithm, string traffic, string rows)
     {
@@ -66,7 +67,8 @@ public sealed class NetworkApprovalTests : IDisposable
     [TestCase("secure-aggregation.ring-bits = 32", "64 bits")]
     [TestCase("training { algorithm = fedsgd, epochs = 20 }", "epochs")]
     [TestCase($"training.algorithm = fedsgd, {Private}", "only without differential privacy")]
-    public void A_setting_that_fedsgd_cannot_follow_is_refused(string keys, string reason) =>
+    [TestCase($"training.algorithm = scaffold, {Private}", "only without differential privacy")]
+    public void A_setting_that_the_algorithm_cannot_follow_is_refused(string keys, string reason) =>
         Assert.That(() => Compile(keys), Throws.InstanceOf<FaultException>().With.Message.Contain(reason));
 
     [Test]

@@ -9,6 +9,7 @@ using FedActors.Learning.FedSgd;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Newton;
+using FedActors.Learning.Scaffold;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Settings;
 using FedActors.Tables.Faults;
@@ -22,13 +23,14 @@ namespace FedActors.Learning.Plans;
 [Setting(
     "How the model is trained. Each algorithm has its own keys. With differential privacy, the default is dp-auto. "
     + "Without it, the default is newton for a regression or a linear probe, fedsgd for any other torch model, and "
-    + "otherwise fedavg. A torch model also gets fedavg if the job sets rounds or epochs. See docs/research/training.md.")]
+    + "otherwise fedavg. A torch model gets scaffold if the job sets rounds or epochs. See docs/research/training.md.")]
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "algorithm")]
 [JsonDerivedType(typeof(NewtonSettings), "newton")]
 [JsonDerivedType(typeof(DpAutoSettings), "dp-auto")]
 [JsonDerivedType(typeof(DpSgdSettings), "dp-sgd")]
 [JsonDerivedType(typeof(FedAvgSettings), "fedavg")]
 [JsonDerivedType(typeof(FedSgdSettings), "fedsgd")]
+[JsonDerivedType(typeof(ScaffoldSettings), "scaffold")]
 [JsonDerivedType(typeof(FedProxSettings), "fedprox")]
 [JsonDerivedType(typeof(FedAvgMSettings), "fedavgm")]
 [JsonDerivedType(typeof(FedAdamSettings), "fedadam")]
@@ -119,7 +121,9 @@ public abstract record TrainingAlgorithm(
             return new NewtonSettings();
         if (model.Network?.Probe is not null && !setsLength)
             return new NewtonSettings();
-        return model.Network is not null && !setsLength ? new FedSgdSettings() : new FedAvgSettings();
+        if (model.Network is null)
+            return new FedAvgSettings();
+        return setsLength ? new ScaffoldSettings() : new FedSgdSettings();
     }
 
     /// <summary>The algorithm with its defaults for this model and this privacy.</summary>

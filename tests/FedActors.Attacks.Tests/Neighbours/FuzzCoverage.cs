@@ -14,7 +14,7 @@ internal sealed class FuzzCoverage
         "any: privacy.mode = off",
         "any: privacy.weight", // a study turns a weight into an epsilon before the job runs
         "train: patients-per-coefficient", "train: training.algorithm = newton", "train: training.algorithm = sum",
-        "train: training.algorithm = fedsgd",
+        "train: training.algorithm = fedsgd", "train: training.algorithm = scaffold",
         "train: training.batch-size", "train: evaluation.keep = best", "train: evaluation.patience",
         "train: model.kind = script",
         "train: model.statistics", "train: evaluation.metrics", "train: evaluation.validation",
