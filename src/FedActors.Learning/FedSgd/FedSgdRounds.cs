@@ -1,6 +1,7 @@
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Protocol.Randomness;

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
+using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Learning.Trainers;

@@ -1,6 +1,7 @@
 using System.Numerics.Tensors;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
+using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 
