@@ -46,6 +46,29 @@ def plain():
     )
 
 
+def tiny():
+    def block(before, after):
+        return [nn.Conv2d(before, after, 3, 2, 1), nn.GroupNorm(2, after), nn.ReLU()]
+
+    head = [nn.AdaptiveAvgPool2d(1), nn.Flatten(), nn.Linear(24, 1)]
+    return nn.Sequential(Centred(), *block(3, 12), *block(12, 24), *head)
+
+
+def large():
+    """It has 1.2 million parameters."""
+
+    def block(before, after):
+        return [nn.Conv2d(before, after, 3, 2, 1), nn.GroupNorm(4, after), nn.ReLU()]
+
+    blocks = [*block(3, 16), *block(16, 32), *block(32, 64), *block(64, 256), *block(256, 448)]
+    return nn.Sequential(Centred(), *blocks, nn.Flatten(), nn.Linear(448, 1))
+
+
+class Centred(nn.Module):
+    def forward(self, x):
+        return 4 * x - 2
+
+
 class Gated(nn.Module):
     def __init__(self):
         super().__init__()
@@ -92,12 +115,12 @@ def load_classification(dataset, unit, folder):
     return index[["file", "hospital"]].assign(sick=index.label == 1, held_out=index.split == "test")
 
 
-def train_federated(network, frame, target, seed, folder):
-    """Returns the summary of a simulation with default settings."""
+def train_federated(network, frame, target, seed, folder, image=IMAGE, **training):
+    """Returns the summary of a simulation with otherwise default settings."""
     name = target if isinstance(target, str) else target.column
     dictionary = {"file": {"type": "file"}, name: {"type": "boolean" if name == "sick" else "file"}}
     frame.to_csv(folder / "patients.csv", index=False)
-    fa.write_network(folder / "network.safetensors", target, network, [IMAGE], dictionary)
+    fa.write_network(folder / "network.safetensors", target, network, [image], dictionary)
     job = {
         "name": "drift",
         "seed": seed,
@@ -106,7 +129,7 @@ def train_federated(network, frame, target, seed, folder):
         "target": name,
         "dictionary": dictionary,
         "data": {"query": "SELECT * FROM 'patients.csv'"},
-        "training": json.loads(os.environ.get("FEDACTORS_TRAINING", "{}")),
+        "training": training | json.loads(os.environ.get("FEDACTORS_TRAINING", "{}")),
     }
     (folder / "job.conf").write_text("job " + json.dumps(job, indent=1))
     command = [PROGRAM, "simulate", "job.conf", "--no-comparison", "--fresh"]
@@ -154,6 +177,18 @@ def compare_classifier(dataset, unit, build, allowed_gap, folder):
     return report("pooled AUROC", pooled, []) - federated <= allowed_gap
 
 
+def correct_drift(rounds, least_auroc, folder):
+    """A job that sets only its rounds takes corrected local steps."""
+    frame = load_classification("skin-lesions", "lesion", folder)
+    image = fa.Image("file", (3, 16, 16))
+    summaries = []
+    for seed in SEEDS:
+        torch.manual_seed(seed)
+        summaries.append(train_federated(tiny(), frame, "sick", seed, folder, image, rounds=rounds))
+    aurocs = [summary["federated"]["auroc"] for summary in summaries]
+    return report("federated AUROC", aurocs, summaries) >= least_auroc
+
+
 def segment_gliomas(folder):
     frame = unpack("glioma", folder)[["file", "mask", "hospital", "patient", "held_out"]]
     summaries = []
@@ -168,6 +203,10 @@ CASES = {
     "skin-gated": lambda folder: compare_classifier("skin-lesions", "lesion", Gated, 0.035, folder),
     "xray-plain": lambda folder: compare_classifier("child-chest-xray", "patient", plain, 0.015, folder),
     "xray-gated": lambda folder: compare_classifier("child-chest-xray", "patient", Gated, 0.015, folder),
+    "skin-large": lambda folder: compare_classifier("skin-lesions", "lesion", large, 0.035, folder),
+    "xray-large": lambda folder: compare_classifier("child-chest-xray", "patient", large, 0.035, folder),
+    "skin-20-rounds": lambda folder: correct_drift(20, 0.70, folder),
+    "skin-100-rounds": lambda folder: correct_drift(100, 0.78, folder),
     "glioma": segment_gliomas,
 }
 

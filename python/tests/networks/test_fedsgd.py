@@ -1,4 +1,4 @@
-"""FedSGD against plain PyTorch on the pooled data. Build the solution first: dotnet build -c Release"""
+"""FedSGD and SCAFFOLD against plain PyTorch. Build the solution first: dotnet build -c Release"""
 
 import copy
 import sys
@@ -33,8 +33,8 @@ class FedSgdTests(SimulationCase):
             PIL.Image.fromarray(np.random.default_rng(int(file[:-4])).integers(0, 256, (4, 4), np.uint8)).save(file)
         return pd.DataFrame({"hospital": np.repeat(list(SIZES), list(SIZES.values())), "file": files})
 
-    def assert_pooled(self, frame, target, loss, training, create_optimizer):
-        """Every step of the reference uses all rows."""
+    def assert_pooled(self, frame, target, loss, training, create_optimizer, tolerance=0.005):
+        """Every step of the reference uses all rows. The tolerance is a share of each tensor's change."""
         fit = fa.simulation(frame).train(
             target,
             model=self.net,
@@ -53,7 +53,10 @@ class FedSgdTests(SimulationCase):
             optimizer.step()
             if training.get("schedule") != "constant":
                 schedule.step()
-        torch.testing.assert_close(fit.state_dict(), net.state_dict(), rtol=1e-4, atol=2e-6)
+        for name, start in self.net.state_dict().items():
+            pooled = net.state_dict()[name]
+            self.assertLess((fit.state_dict()[name] - pooled).norm(), tolerance * (pooled - start).norm(), name)
+        return fit
 
     def test_a_weighted_loss_has_the_mean_predicted_risk_as_its_threshold(self):
         frame = pd.DataFrame({"hospital": np.arange(1500) % 3, "x": self.random.normal(size=1500).round(2)})
@@ -71,15 +74,18 @@ class FedSgdTests(SimulationCase):
 
     def test_full_batches_give_the_weights_of_adamw_even_for_tiny_gradients(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(sick=self.random.random(100) < 0.4)
-        self.net[3].weight.data *= 1e-5  # the first layer's gradients are then near 1e-7
+        self.net[3].weight.data *= 1e-5  # the first layer's gradients are then near 1e-7, and then grow a hundredfold
 
-        self.assert_pooled(
+        fit = self.assert_pooled(
             frame,
             "sick",
             F.binary_cross_entropy_with_logits,
             {"epochs": 1, "learning-rate": 1e-3, "weight-decay": 2},
             lambda weights: torch.optim.AdamW(weights, 1e-3, weight_decay=2),
+            tolerance=0.03,
         )
+
+        self.assertRegex(fit.methods, r"16 bits\. [\d.]+% of the values exceeded their range")
 
     def test_full_batches_give_the_weights_of_sgd_even_for_a_target_in_grams(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(grams=self.random.normal(3400, 500, 100).round())
@@ -106,6 +112,40 @@ class FedSgdTests(SimulationCase):
             lambda weights: torch.optim.Adam(weights, 0.01),
         )
 
+    def test_a_job_that_sets_only_its_length_takes_corrected_steps_with_a_kept_optimiser(self):
+        # All patients of a hospital are alike, so any batch has the gradient of the whole hospital.
+        files = ["1.png", "2.png", "3.png"]
+        frame = self.draw(np.repeat(files, list(SIZES.values())))
+        frame["sick"] = frame.hospital != "large"
+        training = {"rounds": 4, "batch-size": 12, "learning-rate": 0.01, "schedule": "constant"}
+
+        fit = fa.simulation(frame, compare=False).train(
+            "sick", model=self.net, inputs=[IMAGE], training=training, evaluation={"held-out": 0}
+        )
+
+        weights = nn.utils.parameters_to_vector(self.net.parameters()).detach()
+        shares = torch.tensor(list(SIZES.values())) / len(frame)
+        nets = [copy.deepcopy(self.net) for _ in files]
+        optimizers = [torch.optim.Adam(net.parameters(), 0.01) for net in nets]
+        gradients = torch.zeros(len(files), len(weights))
+        for _ in range(4):
+            corrections, gradients = shares @ gradients - gradients, torch.zeros_like(gradients)
+            for site, (file, net) in enumerate(zip(files, nets)):
+                nn.utils.vector_to_parameters(weights.clone(), net.parameters())
+                parts = list(net.parameters())
+                for _ in range(3):  # the average hospital has three batches
+                    logit = net(torch.from_numpy(fa.read_image(file, IMAGE))[None])[0, 0]
+                    loss = F.binary_cross_entropy_with_logits(logit, torch.tensor(float(site > 0)))
+                    gradient = nn.utils.parameters_to_vector(torch.autograd.grad(loss, parts))
+                    gradients[site] += gradient / 3
+                    for part, own in zip(parts, (gradient + corrections[site]).split([p.numel() for p in parts])):
+                        part.grad = own.view_as(part)
+                    optimizers[site].step()
+            weights = shares @ torch.stack([nn.utils.parameters_to_vector(net.parameters()).detach() for net in nets])
+        self.assertEqual(fit.json["training"]["algorithm"], "scaffold")
+        self.net.load_state_dict(fit.state_dict())
+        torch.testing.assert_close(nn.utils.parameters_to_vector(self.net.parameters()), weights, rtol=0, atol=1e-4)
+
     def test_an_unlucky_batch_of_rows_without_a_finite_loss_does_not_end_the_job(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(dose=self.random.uniform(0, 3, 100).round(1))
 
@@ -131,7 +171,7 @@ class FedSgdTests(SimulationCase):
         return "\n".join(fit.warnings)
 
     def test_drift_is_named_if_local_steps_fall_behind_the_pooled_model(self):
-        warned = self.train_on_different_hospitals([-4, -4, 3], rounds=8, **{"learning-rate": 0.03})
+        warned = self.train_on_different_hospitals([-4, -4, 3], algorithm="fedavg", rounds=8, **{"learning-rate": 0.03})
 
         self.assertRegex(warned, "FA-4108.*client drift")
         self.assertRegex(warned, "FA-4039.*client drift.*fedsgd")
@@ -143,6 +183,6 @@ class FedSgdTests(SimulationCase):
 
     def test_a_healthy_fedavg_run_has_no_divergence_warning_although_its_local_loss_rises(self):
         # At first, each hospital fits its own prevalence. The decaying learning rate then lets it do that less.
-        warned = self.train_on_different_hospitals([-4, 0, 4], rounds=8, **{"learning-rate": 0.03})
+        warned = self.train_on_different_hospitals([-4, 0, 4], algorithm="fedavg", rounds=8, **{"learning-rate": 0.03})
 
         self.assertNotIn("FA-4030", warned)

@@ -262,7 +262,7 @@ class Training(SimulationCase):
     def test_a_job_that_sets_its_rounds_trains_a_general_network_and_says_so(self):
         fit = self.train("sick", 1, training={"rounds": 2})
 
-        self.assertIn("not as a linear probe, because the job chose fedavg", " ".join(fit.json["methods"]))
+        self.assertIn("not as a linear probe, because the job chose scaffold", " ".join(fit.json["methods"]))
 
     def test_an_image_without_finite_features_costs_only_its_row(self):
         for row in range(30):
