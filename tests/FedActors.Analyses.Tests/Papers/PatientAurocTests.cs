@@ -24,7 +24,8 @@ public sealed class PatientAurocTests
         var result = await RunAsync(Score, Tiles);
 
         var local = Evaluator.Estimate(ToPredictions(Tiles));
-        Assert.That(local.PatientAuroc, Is.EqualTo(RankPatients()).Within(1e-3).And.GreaterThan(local.Auroc + 0.05));
+        Assert.That(local.PatientAuroc,
+            Is.EqualTo(RankPatients()).Within(1e-3).And.GreaterThan(local.Auroc!.Value + 0.05));
         Assert.That(result.Metrics!.PatientAuroc, Is.EqualTo(RankPatients()).Within(2e-3));
         Assert.That(result.Metrics!.PatientAurocInterval!.Value.Low,
             Is.EqualTo(local.PatientAurocInterval!.Value.Low).Within(3e-3));
