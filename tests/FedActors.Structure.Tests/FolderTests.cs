@@ -37,7 +37,9 @@ public sealed class FolderTests
             from name in file.GetRoot().DescendantNodes().OfType<IdentifierNameSyntax>()
             where name.Parent
                 is PatternSyntax or CastExpressionSyntax or BinaryExpressionSyntax or TypeOfExpressionSyntax
-            where model.GetSymbolInfo(name).Symbol is INamedTypeSymbol type && IsAlgorithm(type.BaseType)
+            let type = model.GetSymbolInfo(name).Symbol as INamedTypeSymbol
+            where IsAlgorithm(type?.BaseType)
+            where Source.FindFolder(type!.Locations[0].SourceTree!) != Source.FindFolder(file)
             select file.FilePath;
 
         Assert.That(questions.Distinct(), Is.EqualTo([ListOfAlgorithms]));

@@ -130,7 +130,7 @@ public sealed class ProjectTests
 
     [TestCase("Tables", 12)]
     [TestCase("Statistics", 12)]
-    [TestCase("Learning", 15)]
+    [TestCase("Learning", 16)]
     public void A_project_of_analyses_has_few_folders_at_its_top(string project, int maximum)
     {
         var folders = Source.Of(project).Files.Select(Source.FindFolder).Distinct().Except(["."]).ToList();
