@@ -40,7 +40,6 @@ internal record FedAvgSettings : LocalSgdSettings
         "torch only: the weight decay, as in PyTorch's AdamW and SGD. Defaults to 0.";
 
     private const int DefaultNetworkRounds = 20;
-    private const double MaxBatchFactor = 4;
 
     // By default, a small hospital repeats its rows until it has taken so many steps.
     private const double DefaultSteps = 25;
@@ -88,7 +87,7 @@ internal record FedAvgSettings : LocalSgdSettings
     public sealed override TrainingAlgorithm WithDefaults(ModelSettings model, PrivacyPlan privacy) =>
         model.Kind == ModelKind.Torch && !privacy.HasNoise ? WithNetworkDefaults() : base.WithDefaults(model, privacy);
 
-    internal override TrainingAlgorithm WithNetworkLearningRate(ModelPlan model) =>
+    internal sealed override TrainingAlgorithm WithNetworkLearningRate(ModelPlan model) =>
         LearningRate > 0 ? this : this with { LearningRate = GetDefaultLearningRate(model, Optimizer) };
 
     internal override IEnumerable<Fault> FindFaults(TrainingPlan plan)
@@ -113,12 +112,6 @@ internal record FedAvgSettings : LocalSgdSettings
     /// <param name="progress">From 0 at the start of the training to 1 at its end.</param>
     internal static double GetDecayFactor(RateSchedule? schedule, double progress) =>
         schedule == RateSchedule.Constant ? 1 : (1 + PortableMath.CosPi(progress)) / 2;
-
-    /// <summary>The factor by which the default learning rate grows for a larger batch: its square root (Malladi et
-    /// al., NeurIPS 2022), up to a limit.</summary>
-    /// <param name="batch">The rows of one step at all hospitals together.</param>
-    internal static double GetBatchFactor(OptimizerKind? optimizer, double batch) =>
-        optimizer == OptimizerKind.Sgd ? 1 : Math.Clamp(Math.Sqrt(batch / DefaultBatchSize), 1, MaxBatchFactor);
 
     /// <summary>A network's default learning rate for batches of the default size.</summary>
     internal static double GetDefaultLearningRate(ModelPlan model, OptimizerKind? optimizer)

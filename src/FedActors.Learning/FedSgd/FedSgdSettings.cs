@@ -27,6 +27,9 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     private const double DefaultPasses = 20;
     private const int DefaultEvaluations = 20;
 
+    // The learning rate grows with the square root of the batch size (Malladi et al., NeurIPS 2022), up to this factor.
+    private const double MaxRateFactor = 4;
+
     [Setting(LocalSgdSettings.MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     [Caption("Learning rate")]
     public double LearningRate { get; init; }
@@ -153,6 +156,9 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
         ? LearningRate
         : FedAvgSettings.GetDefaultLearningRate(plan.Model, Optimizer) * ScaleRate(Math.Max(1, plan.Patients));
 
-    private double ScaleRate(long allRows) =>
-        FedAvgSettings.GetBatchFactor(Optimizer, GetBatchFraction(allRows) * allRows);
+    private double ScaleRate(long allRows)
+    {
+        var batch = GetBatchFraction(allRows) * allRows;
+        return UsesAdam ? Math.Clamp(Math.Sqrt(batch / FedAvgSettings.DefaultBatchSize), 1, MaxRateFactor) : 1;
+    }
 }

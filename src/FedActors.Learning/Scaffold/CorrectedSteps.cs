@@ -2,7 +2,6 @@ using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
-using FedActors.Learning.FedAvg;
 using FedActors.Learning.FedSgd;
 using FedActors.Learning.Networks;
 using FedActors.Learning.Plans;
@@ -29,7 +28,6 @@ internal sealed class CorrectedSteps(ScaffoldSettings settings, NetworkModel net
         var steps = settings.CountSteps(task.Plan, task.Hospitals);
         var rows = records.Rows.Length;
         var batchSize = (int)Math.Min(rows, Math.Ceiling(settings.EpochsPerRound * rows / steps));
-        var fullRate = settings.ChooseRate(task.Plan, steps);
         var random = new SplitMix64(task.Seed);
         var weights = start;
         var meanGradient = new float[start.Length];
@@ -44,8 +42,7 @@ internal sealed class CorrectedSteps(ScaffoldSettings settings, NetworkModel net
             usedRows += batch.Used;
             TensorPrimitives.Divide(gradient, Math.Max(1, batch.Used), gradient);
             TensorPrimitives.MultiplyAdd(gradient, 1f / steps, meanGradient, meanGradient);
-            var progress = (task.Round - 1 + (double)step / steps) / settings.Rounds;
-            var rate = fullRate * FedAvgSettings.GetDecayFactor(settings.Schedule, progress);
+            var rate = settings.ComputeLearningRate(roundsDone: task.Round - 1 + (double)step / steps);
             var optimizer = new TorchOptimizer(settings.Optimizer, rate, settings.WeightDecay ?? 0, ++local.Steps);
             weights = TakeStep(optimizer, weights, gradient, local);
         }

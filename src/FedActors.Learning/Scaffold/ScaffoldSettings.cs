@@ -43,19 +43,6 @@ internal sealed record ScaffoldSettings : FedAvgSettings
         return Math.Max(steps, Epochs is null && BatchSize == DefaultBatchSize ? MinDefaultSteps : 1);
     }
 
-    /// <summary>The learning rate at the start. The mean of all hospitals' steps is a step with all their batches.
-    /// </summary>
-    public double ChooseRate(TrainingPlan plan, int steps)
-    {
-        var batch = EpochsPerRound * plan.Patients * plan.Context.Participation.Fraction / steps;
-        return LearningRate > 0
-            ? LearningRate
-            : GetDefaultLearningRate(plan.Model, Optimizer) * GetBatchFactor(Optimizer, batch);
-    }
-
-    /// <summary>The default rate follows from the batches, so it is chosen in each round.</summary>
-    internal override TrainingAlgorithm WithNetworkLearningRate(ModelPlan model) => this;
-
     internal override IEnumerable<Fault> FindFaults(TrainingPlan plan)
     {
         if (!plan.Model.IsNetwork || plan.HasNoise)
@@ -92,13 +79,12 @@ internal sealed record ScaffoldSettings : FedAvgSettings
             Schedule = Schedule,
             WeightDecay = WeightDecay,
         };
-        return new Baseline(local.WithNetworkLearningRate(plan.Model), plan.Evaluation);
+        return new Baseline(local, plan.Evaluation);
     }
 
     internal override string Describe(TrainingPlan plan) =>
         "The network was trained by local steps with SCAFFOLD's correction for client drift. In each round, every "
         + $"hospital took the same number of steps on {NumberText.Of(100 * EpochsPerRound, 3)}% of its training rows. "
-        + $"The optimiser was {(Optimizer == OptimizerKind.Sgd ? "SGD with momentum" : "AdamW")}, with "
-        + (LearningRate > 0 ? $"a learning rate of {NumberText.Of(LearningRate, 3)}" : "the default learning rate")
-        + ", and each hospital kept it between rounds.";
+        + $"The optimiser was {(Optimizer == OptimizerKind.Sgd ? "SGD with momentum" : "AdamW")}, with a learning "
+        + $"rate of {NumberText.Of(LearningRate, 3)}, and each hospital kept it between rounds.";
 }
