@@ -82,7 +82,7 @@ class FedSgdTests(SimulationCase):
             F.binary_cross_entropy_with_logits,
             {"epochs": 1, "learning-rate": 1e-3, "weight-decay": 2},
             lambda weights: torch.optim.AdamW(weights, 1e-3, weight_decay=2),
-            tolerance=0.03,
+            tolerance=0.1,  # such a jump is clipped
         )
 
         self.assertRegex(fit.methods, r"16 bits\. [\d.]+% of the values exceeded their range")
@@ -117,7 +117,7 @@ class FedSgdTests(SimulationCase):
         files = ["1.png", "2.png", "3.png"]
         frame = self.draw(np.repeat(files, list(SIZES.values())))
         frame["sick"] = frame.hospital != "large"
-        training = {"rounds": 4, "batch-size": 12, "learning-rate": 0.01, "schedule": "constant"}
+        training = {"rounds": 4, "epochs": 1, "batch-size": 12, "learning-rate": 0.01, "schedule": "constant"}
 
         fit = fa.simulation(frame, compare=False).train(
             "sick", model=self.net, inputs=[IMAGE], training=training, evaluation={"held-out": 0}

@@ -25,9 +25,9 @@ internal sealed class CorrectedSteps(ScaffoldSettings settings, NetworkModel net
         var before = await network.SumFixedSampleAsync(start, records, gradient: null, cancellationToken);
 
         var local = ReadLocalState(start.Length);
-        var steps = settings.CountSteps(task.Plan, task.Hospitals);
+        var (epochs, steps) = settings.PlanRound(task.Plan, task.Hospitals);
         var rows = records.Rows.Length;
-        var batchSize = (int)Math.Min(rows, Math.Ceiling(settings.EpochsPerRound * rows / steps));
+        var batchSize = (int)Math.Min(rows, Math.Ceiling(epochs * rows / steps));
         var random = new SplitMix64(task.Seed);
         var weights = start;
         var meanGradient = new float[start.Length];

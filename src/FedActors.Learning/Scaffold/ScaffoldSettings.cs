@@ -21,26 +21,28 @@ namespace FedActors.Learning.Scaffold;
 
 /// <summary>Trains a PyTorch network by local steps that are corrected for client drift.</summary>
 [Setting("Like fedavg, but each local gradient is corrected for the differences between hospitals. Only for torch "
-    + "without differential privacy. epochs defaults to 1, or to 20 divided by the rounds if that is less, and "
+    + "without differential privacy. With more than 20 rounds, the default epochs shrink in proportion. "
     + "batch-size is the mean over the hospitals.")]
 [Caption("local steps with SCAFFOLD's drift correction")]
 internal sealed record ScaffoldSettings : FedAvgSettings
 {
-    private const double DefaultPasses = 20;
+    private const double DefaultRounds = 20;
     private const int MinDefaultSteps = 10;
 
     internal override string UpdateName => "changes and mean gradients";
 
-    /// <summary>The passes over a hospital's rows in one round.</summary>
-    public double EpochsPerRound => Epochs ?? Math.Min(1, DefaultPasses / Rounds);
+    // Many rounds share the passes that 20 would make.
+    private double DefaultEpochs => Math.Min(1, DefaultRounds / Rounds);
 
-    /// <summary>The steps of each hospital in one round.</summary>
+    /// <summary>The passes over a hospital's rows in one round, and the steps that they take. As in FedAvg, a small
+    /// dataset is repeated by default.</summary>
     /// <param name="hospitals">The most hospitals that a round invites.</param>
-    public int CountSteps(TrainingPlan plan, int hospitals)
+    public (double Epochs, int Steps) PlanRound(TrainingPlan plan, int hospitals)
     {
-        var averageRows = plan.Patients * plan.Context.Participation.Fraction / hospitals;
-        var steps = (int)Math.Ceiling(EpochsPerRound * averageRows / (BatchSize ?? averageRows));
-        return Math.Max(steps, Epochs is null && BatchSize == DefaultBatchSize ? MinDefaultSteps : 1);
+        var averageRows = (int)Math.Ceiling(plan.Patients * plan.Context.Participation.Fraction / hospitals);
+        var epochs = Epochs ?? DefaultEpochs * CountRows(averageRows) / averageRows;
+        var steps = (int)Math.Ceiling(epochs * averageRows / (BatchSize ?? averageRows));
+        return (epochs, Math.Max(steps, Epochs is null && BatchSize == DefaultBatchSize ? MinDefaultSteps : 1));
     }
 
     internal override IEnumerable<Fault> FindFaults(TrainingPlan plan)
@@ -64,27 +66,28 @@ internal sealed record ScaffoldSettings : FedAvgSettings
 
     internal override int CountWords(ModelLayout layout, int hospitals) => 2 * layout.Length;
 
-    internal override RoundPasses CountPasses(TrainingPlan plan) => new(EpochsPerRound);
+    internal override RoundPasses CountPasses(TrainingPlan plan) =>
+        new(Epochs ?? DefaultEpochs, GrowsForFewRows: Epochs is null);
 
     /// <summary>In one place, nothing needs correcting.</summary>
     internal override Baseline ChooseBaseline(TrainingPlan plan)
     {
         var local = new FedAvgSettings
         {
-            Rounds = Rounds,
-            Epochs = Epochs ?? (EpochsPerRound < 1 ? EpochsPerRound : null),
+            Rounds = Epochs is null ? (int)Math.Min(Rounds, DefaultRounds) : Rounds,
+            Epochs = Epochs,
             BatchSize = BatchSize,
             LearningRate = LearningRate,
             Optimizer = Optimizer,
             Schedule = Schedule,
             WeightDecay = WeightDecay,
         };
-        return new Baseline(local, plan.Evaluation);
+        return new Baseline(local, local.Rounds < Rounds ? plan.Evaluation with { Every = 1 } : plan.Evaluation);
     }
 
     internal override string Describe(TrainingPlan plan) =>
         "The network was trained by local steps with SCAFFOLD's correction for client drift. In each round, every "
-        + $"hospital took the same number of steps on {NumberText.Of(100 * EpochsPerRound, 3)}% of its training rows. "
+        + "hospital took the same number of steps, with batches in proportion to its training rows. "
         + $"The optimiser was {(Optimizer == OptimizerKind.Sgd ? "SGD with momentum" : "AdamW")}, with a learning "
         + $"rate of {NumberText.Of(LearningRate, 3)}, and each hospital kept it between rounds.";
 }
