@@ -114,7 +114,7 @@ class TrainingTests(SimulationCase):
             inputs=[IMAGE],
             loss=dice_loss,
             augment=random_flip(),
-            training={"rounds": 4, "learning-rate": 0.3, "batch-size": 16},
+            training={"algorithm": "fedavg", "rounds": 4, "learning-rate": 0.3, "batch-size": 16},
         )
 
         self.assert_compared(fit, "dice", 0.9)
