@@ -2,7 +2,6 @@ using FedActors.Core.Quantization;
 using FedActors.Core.Steps;
 using FedActors.Learning.Newton;
 using FedActors.Learning.Trainers;
-using FedActors.Learning.Training;
 using FedActors.TestKit.Tables;
 
 namespace FedActors.Learning.Tests.Rounds;

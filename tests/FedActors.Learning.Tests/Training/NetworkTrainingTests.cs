@@ -8,7 +8,6 @@ using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
 using FedActors.Learning.Rounds;
 using FedActors.Learning.Tests.Rounds;
-using FedActors.Learning.Training;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
