@@ -86,6 +86,7 @@ public sealed class DemoTests
         await browser.InspectAsync(researcher, "demo-job");
         await Chromium.TakePictureAsync(researcher, "federation-console", height: 1380);
         var stage = await researcher.InnerTextAsync("#stage");
+        Assert.That(await researcher.InnerTextAsync("dt:text-is('Epsilon') + dd"), Is.EqualTo("2"));
 
         var download = await researcher.RunAndWaitForDownloadAsync(() => researcher.GetByText("Download").ClickAsync());
         var result = Path.Combine(folder, "result");
@@ -123,6 +124,7 @@ public sealed class DemoTests
             await officer.SeeAsync("AUROC here");
         await browser.InspectAsync(officer, "demo-own-patients");
         await officer.FollowAsync("Disclosure log for this study");
+        await officer.GetByRole(AriaRole.Cell, new() { Name = "epsilon 2", Exact = true }).WaitForAsync();
         await officer.GetByText("Columns, steps and partners of each job").ClickAsync();
         await officer.SeeAsync("Study prognosis, job mortality");
         await browser.InspectMenuAsync(officer, "officer");

@@ -28,6 +28,7 @@ public sealed class OfficerConsoleTests : StudyFixture
         var ada = await browser.OpenAsync(Invite("Ada"));
         var bob = await browser.OpenAsync(Invite("Bob"));
 
+        await SeePolicyRefuseAsync(ada);
         await ApproveTwiceAsync(browser, ada, bob);
         await RefuseAmendmentAsync(browser, ada, bob);
         await WithholdAsync(browser, ada, bob);
@@ -81,6 +82,19 @@ public sealed class OfficerConsoleTests : StudyFixture
         await ada.GetByLabel("I accept the risk").PressAsync("Space");
         await ada.SubmitAsync("Approve");
         await ada.SeeAsync("You approved version 2");
+    }
+
+    private async Task SeePolicyRefuseAsync(IPage ada)
+    {
+        Federation.WritePolicy("paris", "maximum-access = private", hasLedger: false);
+        await ada.FollowAsync("Inbox");
+        Assert.That(await ada.InnerTextAsync("main"),
+            Does.Contain("needs more than your policy allows").And.Not.Contain("Nothing needs your attention"));
+        await ada.GotoAsync($"{ada.Url}studies/trial/approval");
+        await ada.SeeAsync("Version 1 cannot be approved now.");
+        Assert.That(await ada.Locator("form[action$=approve]").CountAsync(), Is.Zero);
+        Federation.WritePolicy("paris", "release = reviewed", hasLedger: false);
+        await ada.FollowAsync("Inbox");
     }
 
     private static async Task ApproveTwiceAsync(Chromium browser, IPage ada, IPage bob)
@@ -141,6 +155,19 @@ public sealed class OfficerConsoleTests : StudyFixture
 
     private async Task RepairFilesAsync(Chromium browser, IPage ada)
     {
+        var node = await File.ReadAllTextAsync(NodeOf("paris"));
+        (string Key, string Named)[] errors =
+        [
+            ("opted-out = missing.txt", "opt-out list"), ("unknown = 1", "node file"),
+            ("datasets.ward.dictionary.x.type = nonsense", "node file"),
+        ];
+        foreach (var (key, named) in errors)
+        {
+            await File.WriteAllTextAsync(NodeOf("paris"), $"{node}\nnode.hospital.{key}");
+            await ada.FollowAsync("Health");
+            Assert.That(await ada.InnerTextAsync("p.lead >> nth=0"), Does.StartWith("fail").And.Contain(named), key);
+        }
+        await File.WriteAllTextAsync(NodeOf("paris"), node);
         var patients = Office.PathOf("paris", "p.csv");
         await File.AppendAllTextAsync(patients, "8,250,a\n");
         await ada.FollowAsync("Datasets");
