@@ -232,9 +232,9 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
             return request.RedirectTo("datasets", "All rows have been checked.");
         }
         var studies = CreateOfficer(node, request).ListStudies();
-        var hasProblem = hospital.Privacy is { Ledger: null } or { PolicyFault: not null };
-        return request.Show<HospitalDatasetsPage>("Datasets",
-            new HospitalDatasetsPage.Model(node, hospital.Datasets, studies, hospital.StudyLog.Read(), hasProblem));
+        var model = new HospitalDatasetsPage.Model(
+            node, hospital.Datasets, studies, hospital.StudyLog.Read(), hospital.Privacy);
+        return request.Show<HospitalDatasetsPage>("Datasets", model);
     }
 
     // A form that is sent twice must not pay twice.

@@ -24,7 +24,7 @@ internal static class HistoryText
         {
             StudyEvent.StudyApproved { Officer: "" } e => "After an opt-out, the node renewed the snapshot with "
                 + NumberText.Plural(e.Patients, "patient"),
-            StudyEvent.StudyApproved e => $"{who} approved version {e.Version} "
+            StudyEvent.StudyApproved e => $"{who} {NameApproval(earlier, e)} version {e.Version} "
                 + $"(snapshot {e.Number}, with {NumberText.Plural(e.Patients, "patient")})",
             StudyEvent.StudyReceived { Study.Plan.IsRetracted: true } e => $"{e.Study.Author} retracted the study",
             StudyEvent.StudyReceived e => $"Version {e.Study.Plan.Version} arrived from {e.Study.Author}",
@@ -73,6 +73,15 @@ internal static class HistoryText
         StudyEvent.JobDecided { IsApproved: false } e => e.Reason,
         _ => null,
     };
+
+    private static string NameApproval(IEnumerable<StudyEvent> history, StudyEvent.StudyApproved approval)
+    {
+        var before = history.LastOrDefault(
+            entry => entry is StudyEvent.StudyApproved or StudyEvent.StudyRefused or StudyEvent.Restored);
+        var isRenewal = before is StudyEvent.StudyApproved last && last.Version == approval.Version
+            && last.Snapshot != approval.Snapshot;
+        return isRenewal ? "renewed the snapshot for" : "approved";
+    }
 
     private static bool IsHeld(IEnumerable<StudyEvent> history, string job) =>
         history.LastOrDefault(entry => FindJob(entry) == job) is StudyEvent.ResultHeld;

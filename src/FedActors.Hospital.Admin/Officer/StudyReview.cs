@@ -16,7 +16,6 @@ using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Keys;
 using FedActors.Protocol.Studies;
-using FedActors.Protocol.Text;
 using FedActors.Runners.Patients;
 using FedActors.Web.Components;
 

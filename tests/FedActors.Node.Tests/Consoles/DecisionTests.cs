@@ -158,6 +158,16 @@ public sealed class DecisionTests : OfficerFixture
     }
 
     [Test]
+    public void A_renewal_is_not_called_an_approval()
+    {
+        Prepare("approved");
+
+        Decide(Officer, "renew");
+
+        Assert.That(Review.State.Text, Does.StartWith("Dr. Ode renewed the snapshot for version 1 (snapshot 2,"));
+    }
+
+    [Test]
     public void A_study_whose_dataset_is_broken_offers_no_approval()
     {
         Assert.That(Officer.Review("trial").IsApprovable);
