@@ -5,7 +5,6 @@ using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
-using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,4 +1,3 @@
-using FedActors.Core.Quantization;
 using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
