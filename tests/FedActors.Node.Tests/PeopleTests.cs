@@ -59,7 +59,6 @@ public sealed class PeopleTests : IAsyncDisposable
             "olga|operator|hospitals suspend|name=berlin reason=scanner|accepted",
             "olga|operator|job abort|name=nothing|refused FA-7093",
             "(hub's machine)|operator|audit list||refused FA-7206",
-            "anna|auditor|audit list||begun",
         ]));
     }
 
@@ -127,7 +126,7 @@ public sealed class PeopleTests : IAsyncDisposable
             "researcher+operator+auditor: study list, study show, job list, rounds list, rounds grid, hospitals list, "
                 + "members list",
             "operator: job pause, job resume, hospitals show, hospitals suspend, hospitals resume, cluster show, "
-                + "privacy status, members pull, members push",
+                + "privacy status, members waiting, members pull, members push",
             "operator+auditor: audit verify",
             "auditor: audit list",
         ]));

@@ -72,7 +72,8 @@ public sealed record Standing(string Word, string Text)
         if (!isUnreleased && results.Holds(job.Name))
             return review.Study.IsOutdated(job)
                 ? new("outdated", "Its result is based on patients that you have since replaced.")
-                : new("done", "This hospital has signed its result.");
+                : new("signed", "This hospital has signed its result. The researchers receive it unless another "
+                    + "hospital's officer withholds it, which this node is not told.");
         return isRefused ? new("refused", "This hospital takes no further part in it.") : null;
     }
 

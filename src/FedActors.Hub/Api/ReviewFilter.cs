@@ -45,7 +45,7 @@ internal static class ReviewFilter
             return job;
         if (job.Fault is null)
             return job with { Reason = $"{RoundText.UnderReview} {Advice}" };
-        var fault = new Fault(job.Fault.Number, $"The job has failed. {RoundText.UnderReview}", "", Advice);
+        var fault = new Fault(job.Fault.Number, $"The job has failed. {RoundText.NeverReleased}", "", Advice);
         return job with { Reason = $"{fault}", Fault = fault };
     }
 }

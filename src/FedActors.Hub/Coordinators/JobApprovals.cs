@@ -15,7 +15,8 @@ public sealed record JobApprovals(
 {
     /// <summary>What a researcher can do about hospitals that refuse.</summary>
     public const string WithoutThem =
-        "Contact their data officers. To continue without these hospitals, run 'fedactors study amend'.";
+        "Contact their data officers. If they object only to this job, submit a changed one under a new name. To "
+        + "continue without these hospitals, run 'fedactors study amend'.";
 
     /// <summary>The hospitals that will not take part, sorted.</summary>
     public ImmutableArray<HospitalId> Refusing =>

@@ -118,7 +118,7 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (approvals.Refusing.Any(id => approvals.Answers[id].Number == JobFaults.UnknownAnalysis))
             fix = $"Submit the job again when these hospitals have its analysis ({JobFaults.UnknownAnalysis.Code()}).";
         return new Fault(number ?? StudyFaults.ApprovalRefused,
-            $"Some hospitals are not taking part. {string.Join(' ', reasons)} {rule}", "", fix);
+            $"Some hospitals are not taking part in this job. {string.Join(' ', reasons)} {rule}", "", fix);
     }
 
     /// <summary>A sentence for the submitter; null if no hospital has refused and none is pending.</summary>

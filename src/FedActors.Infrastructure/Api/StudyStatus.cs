@@ -93,6 +93,17 @@ public record StudyStatus : HubReply
         return new ResultState([.. ListRenewals(job)], [.. reviewers]);
     }
 
+    /// <summary>Says that the newest version is an amendment which some hospitals have not approved; otherwise null.
+    /// </summary>
+    public string? DescribeAmendment()
+    {
+        string[] undecided = [.. List("pending"), .. List("refused")];
+        return Version == 1 || undecided.Length == 0
+            ? null
+            : $"These terms and budgets are those of version {Version}, which is not approved at "
+                + $"{string.Join(", ", undecided)}. An earlier version stays in force wherever it was approved.";
+    }
+
     /// <summary>The hospitals that have given this answer.</summary>
     public string[] List(string answer) =>
         [.. Hospitals.Where(approval => approval.Answer == answer).Select(approval => approval.Hospital)];

@@ -45,8 +45,9 @@ internal static class JobStatusText
         yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each aggregation";
         yield return $"Privacy: {job.Privacy}";
         yield return $"Plan hash {job.PlanHash}";
+        var whyHidden = job.IsOver ? RoundText.NeverReleased : RoundText.UnderReview;
         yield return job.CommittedRounds is null
-            ? RoundText.UnderReview
+            ? whyHidden
             : $"Committed: {job.CommittedRounds} aggregations. Failed attempts: {job.FailedAttempts}";
         // Progress comes at most once a second. So an export can have a later model.
         if (job.WeightsSha256 is { } model)

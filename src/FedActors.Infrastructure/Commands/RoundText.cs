@@ -7,6 +7,10 @@ namespace FedActors.Infrastructure.Commands;
 /// <summary>Formats rounds for display.</summary>
 public static class RoundText
 {
+    /// <summary>As <see cref="UnderReview"/>, for a job that is over.</summary>
+    public const string NeverReleased = "This job has ended without a data officer's release, so its progress stays "
+        + "hidden.";
+
     /// <summary>Stands in place of hidden rounds.</summary>
     public const string UnderReview = "This job is subject to a data officer's review, so its progress is hidden until "
         + "the result is released.";

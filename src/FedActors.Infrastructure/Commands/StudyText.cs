@@ -97,6 +97,8 @@ public static class StudyText
         foreach (var version in study.Versions.Skip(1))
             yield return $"Version {version.Number}:    {UntrustedText.Sanitize(version.Reason)} ({version.Author}, "
                 + Invariant($"{version.ProposedAt:yyyy-MM-dd})");
+        if (study.DescribeAmendment() is { } amendment)
+            yield return amendment;
         var answers = study.Hospitals.Select(string[] (approval) =>
             [approval.Hospital, approval.Answer, $"{approval.Use?.Snapshot.Name}", $"{approval.Use?.JobsLeft}",
                 Explain(approval)]);
@@ -104,7 +106,10 @@ public static class StudyText
         foreach (var line in ListBudgets(study.ListBudgets()))
             yield return line;
         var stages = study.Jobs.Select(string[] (job) =>
-            [job.Name, job.State, job.SubmittedBy, study.FindResultState(job.Name).Describe()]);
+        [
+            job.Name, job.State, job.SubmittedBy,
+            job.HasFailed ? job.Reason : study.FindResultState(job.Name).Describe(),
+        ]);
         if (!study.Jobs.IsEmpty)
             yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";
     }

@@ -135,6 +135,11 @@ public sealed class OfficerConsoleTests : StudyFixture
         await bob.ConfirmByTabAsync("Refuse the amendment", "Keep it at five");
 
         await bob.SeeAsync("You refused version 2.");
+        using var console = Fedactors.Start("console", "--identity", Office.Researcher);
+        var researcher = await browser.OpenAsync(ConsoleClient.AwaitLinks(console, 1)[0]);
+        await researcher.SeeAsync("The result of job trial.table");
+        await researcher.FollowAsync("Studies");
+        await researcher.SeeAsync("version 2, which is not approved at");
         await ada.SeeAsync("Version 1 stays approved. Bob refused version 2");
     }
 

@@ -52,7 +52,7 @@ public sealed class RoundReportTests
         var paused = Job("first", JobStage.Paused, "maintenance");
         view = View([paused, second], attached: true);
         Assert.That(RoundReport.DescribeWait(view, paused, Full),
-            Does.Contain("'job resume first'").And.Contain("maintenance"));
+            Does.Contain("operator resumes it").And.Contain("maintenance"));
         Assert.That(RoundReport.DescribeWait(view, second, null), Does.StartWith("Job second will start soon"));
     }
 

@@ -129,7 +129,7 @@ public sealed class DecisionTests : OfficerFixture
     [TestCase("running", "renew", "outdated")]
     [TestCase("aborted", null, "ended")]
     [TestCase("result", null, "waiting")]
-    [TestCase("result", "release", "done")]
+    [TestCase("result", "release", "signed")]
     [TestCase("result", "refuse-job", "withheld")]
     [TestCase("result", "withdraw", "stopped")]
     public void A_job_has_one_state_that_names_each_decision_about_it(string state, string? decision, string word)
