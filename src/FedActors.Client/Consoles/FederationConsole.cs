@@ -152,7 +152,7 @@ internal sealed class FederationConsole(ConsoleUser user, TimeProvider clock, Da
         {
             Result = released ?? (job.IsDone ? await FetchResultAsync(request, job.Name) : null),
             OffersLastModel = hasModel && released is null && !hasLostHospital,
-            Note = study.FindResultState(job.Name).Describe(),
+            Note = study.FindResultState(job.Name).Describe(job.IsOver),
         };
     }
 

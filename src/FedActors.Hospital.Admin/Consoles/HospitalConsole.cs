@@ -243,7 +243,9 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         var dataset = request.ReadField("dataset");
         var isCurrent = request.ReadField("seen") == $"{hospital.StudyLog.Read().GetProfile(dataset).Approvals}";
         await UseCurrentFile(request).Profiles.ApproveAsync(dataset, renews: isCurrent, request.CancellationToken);
-        return request.RedirectTo("datasets", $"The profile of dataset {dataset} is released.");
+        return request.RedirectTo("datasets", isCurrent
+            ? $"The profile of dataset {dataset} is released."
+            : $"The profile of dataset {dataset} had just been released, so nothing more was charged.");
     }
 
     private IResult ShowBudget(ConsoleRequest request) =>

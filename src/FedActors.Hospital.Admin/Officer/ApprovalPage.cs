@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using FedActors.Core.Dictionaries;
 using FedActors.Core.Settings;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Admin.Setup;
 using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
@@ -150,10 +149,9 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         // A hospital that adds all of the noise itself relies on no other one.
         var sharesNoise = policy?.Modes.Any(mode => mode != PrivacyMode.PatientLocal) != false;
         var colluders = sharesNoise ? policy?.AssumedColluders ?? 0 : plan.Hospitals.Length - 1;
-        var minCount = (review.Limits ?? PolicyFile.DefaultUpdates).MinimumCount;
         var jobs = review.Study.ListJobsForAccessLevel(version, review.Reader)
             .Concat(review.Study.ListPrivateNetworkJobs(review.Reader));
-        return new AccessLevelText(plan, [.. jobs, .. extraJobs], minCount, colluders)
+        return new AccessLevelText(plan, [.. jobs, .. extraJobs], review.MinimumCount, colluders)
         {
             IsAtHospital = true,
             LacksEnvironment = review.LacksEnvironment,

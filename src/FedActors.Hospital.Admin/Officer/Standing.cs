@@ -111,6 +111,9 @@ public sealed record Standing(string Word, string Text)
         if (job.Begun is { } begun)
             return new("running", Invariant($"It started on {begun.At.UtcDateTime:yyyy-MM-dd HH:mm} UTC, ")
                 + "and is running unless the hub has paused it.");
+        var status = new JobApprovalStatus(review.Reader, review.Study, job, review.Roster);
+        if (status.AwaitsAmendment && (status.FindExcess() is not null || status.ExplainRequiredDecision() is not null))
+            return new("waiting", "It is waiting for your decision about the amendment.");
         if (review.OptOutFault is not null)
             return new("blocked", "It is waiting until the snapshot follows the opt-out list.");
         return new("not started", "It has not read any patient's data yet.");

@@ -70,7 +70,10 @@ public sealed record StudyReview(
     /// <summary>The access level of the version that an approval would approve.</summary>
     public AccessLevel Level => StudyAccess.Derive(
         RequestedVersion.Plan, Study.ListJobsForAccessLevel(RequestedVersion, Reader),
-        (Limits ?? PolicyFile.DefaultUpdates).MinimumCount).Level;
+        MinimumCount).Level;
+
+    /// <summary>The policy's lowest count. A policy with an error allows no approval, and raises no level.</summary>
+    internal long MinimumCount => Limits?.MinimumCount ?? StudyAccess.LowestMinCount;
 
     /// <summary>Why the policy forbids the version that an approval would approve; null if it does not.</summary>
     public Fault? AccessFault => Verdict == Verdict.Ended ? null : CheckAccess(RequestedVersion);
@@ -414,7 +417,8 @@ public sealed record StudyReview(
         catch (FaultException e)
         {
             warnings.Add(
-                $"Nothing leaves this hospital until its policy file is corrected. {FormatFault(e.Faults[0])}");
+                "Nothing leaves this hospital until its policy file is corrected, and the study's access level may "
+                    + $"then turn out higher. {FormatFault(e.Faults[0])}");
         }
     }
 

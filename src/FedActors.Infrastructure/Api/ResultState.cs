@@ -8,11 +8,12 @@ namespace FedActors.Infrastructure.Api;
 public sealed record ResultState(ImmutableArray<string> Renewals, ImmutableArray<string> Reviewers)
 {
     /// <summary>Empty if the result is neither outdated nor held.</summary>
-    public string Describe()
+    /// <param name="isOver">Whether the job has ended. No officer then holds its result.</param>
+    public string Describe(bool isOver = false)
     {
         if (!Renewals.IsEmpty)
             return $"OUTDATED: {string.Join(", ", Renewals)} replaced its data.";
-        return Reviewers.IsEmpty ? "" : "The result is waiting for the data officer at "
+        return Reviewers.IsEmpty || isOver ? "" : "The result is waiting for the data officer at "
             + $"{string.Join(", ", Reviewers)}.";
     }
 }

@@ -39,7 +39,7 @@ internal static class JobStatusText
     {
         yield return $"Job {job.Name}: {job.State}";
         yield return job.Reason;
-        yield return job.Result?.Describe();
+        yield return job.Result?.Describe(job.IsOver);
         yield return Invariant($"Submitted {job.SubmittedAt:u} by {job.SubmittedBy}");
         var requiredHospitals = job.MinimumHospitals is { } minimum ? $"at least {minimum}" : "all of its";
         yield return $"Analysis: {job.Method}, with {requiredHospitals} hospitals in each aggregation";

@@ -108,7 +108,7 @@ public static class StudyText
         var stages = study.Jobs.Select(string[] (job) =>
         [
             job.Name, job.State, job.SubmittedBy,
-            job.HasFailed ? job.Reason : study.FindResultState(job.Name).Describe(),
+            job.HasFailed ? job.Reason : study.FindResultState(job.Name).Describe(job.IsOver),
         ]);
         if (!study.Jobs.IsEmpty)
             yield return $"\n{TerminalTable.Of(["JOB", "STAGE", "BY", ""], stages)}";

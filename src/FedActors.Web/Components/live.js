@@ -6,6 +6,7 @@ const REFUSED_PAUSE_MS = 60000;
 const TIMEOUT_MS = 15000;
 const LIVE_STATES = "[data-live] .badge.busy, [data-live] .federation .state";
 const HUB_AWAY = "The hub is not responding. The page will recover when it is back.";
+const SLOW = "The hub, or the node that serves this page, is not answering in time. The page will recover when it does.";
 const LOGGED_OUT = "Your session has ended. Reload the page to see how to log in again.";
 const REFUSED = "Reload it to see why.";
 const NO_ANSWER = "The node or program that serves it is not responding. If it has restarted, open a new login link.";
@@ -69,7 +70,7 @@ function showProblem(problem) {
 
 // The hub audits each refusal, so a refused page tries again only rarely.
 async function follow() {
-  const problem = document.hidden ? null : await refresh().catch(() => NO_ANSWER);
+  const problem = document.hidden ? null : await refresh().catch(error => error.name === "TimeoutError" ? SLOW : NO_ANSWER);
   if (problem !== null)
     showProblem(problem);
   setTimeout(follow, problem === REFUSED ? REFUSED_PAUSE_MS : PAUSE_MS);

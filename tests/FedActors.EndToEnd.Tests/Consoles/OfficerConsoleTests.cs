@@ -163,6 +163,7 @@ public sealed class OfficerConsoleTests : StudyFixture
         (string Key, string Named)[] errors =
         [
             ("opted-out = missing.txt", "opt-out list"), ("unknown = 1", "node file"),
+            ("opted-out = p.csv", "opt-outs cannot be applied"),
             ("datasets.ward.dictionary.x.type = nonsense", "node file"),
         ];
         foreach (var (key, named) in errors)
