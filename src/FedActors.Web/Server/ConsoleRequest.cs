@@ -61,7 +61,7 @@ public sealed class ConsoleRequest(HttpContext context)
                 Alarm = console.Alarm,
                 Footnote = console.Footnote,
                 Path = context.Request.Path.ToUriComponent().TrimStart('/'),
-                Confirmation = status == StatusCodes.Status200OK ? new Confirmations(context).Take() : null,
+                Confirmation = new Confirmations(context).Take(),
                 Retries = status == StatusCodes.Status503ServiceUnavailable
                     && HttpMethods.IsGet(context.Request.Method),
                 FormPage = context.Features.Get<IFormFeature>()?.Form?["page"],
