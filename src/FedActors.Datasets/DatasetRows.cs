@@ -30,6 +30,14 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
         return new DatasetRows(new DictionaryCheck(table, source).Apply(dictionary), source, dictionary);
     }
 
+    /// <summary>FA-8115 if no patient can be left out; otherwise null.</summary>
+    public Fault? FindObstacleToOptOuts() => Table.Find(PatientSource.PatientColumn) is not null
+        ? null
+        : new Fault(DataFaults.OptOutsUnusable,
+            "Patients have opted out, but the query does not say which patient each row belongs to.",
+            Source.Where, "Make the query return the column patient, with the same ids as the opt-out list, and remove "
+                + "one-row-per-patient.");
+
     /// <summary>
     /// The rows of all other patients. No trace of these patients stays, not even the name of a file.
     /// </summary>
@@ -39,10 +47,7 @@ public sealed record DatasetRows(Table Table, PatientSource Source, DataDictiona
     {
         if (optedOut.Count == 0)
             return this;
-        var ids = Table.Find(PatientSource.PatientColumn) ?? throw new FaultException(new Fault(
-            DataFaults.OptOutsUnusable, "Patients have opted out, but the query does not say which patient each row "
-                + "belongs to.",
-            Source.Where, "Make the query return the column patient, with the same ids as the opt-out list."));
+        var ids = Table.Find(PatientSource.PatientColumn) ?? throw new FaultException(FindObstacleToOptOuts()!);
         var rows = Enumerable.Range(0, Table.Rows).Where(row => !optedOut.Contains(ids.Text(row)?.Trim() ?? ""))
             .ToArray();
         if (rows.Length == Table.Rows)

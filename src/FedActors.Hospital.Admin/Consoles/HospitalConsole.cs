@@ -184,7 +184,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     }
 
     private IResult ShowStudy(ConsoleRequest request, string study) =>
-        request.Show<HospitalStudyPage>($"Study: {study}", Look(request, study));
+        request.Show<HospitalStudyPage>(
+            $"Study: {study}", new HospitalStudyPage.Model(Look(request, study), SetupProblem.List(hospital)));
 
     private IResult ShowJob(ConsoleRequest request, string study, string job)
     {
@@ -232,9 +233,8 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
             return request.RedirectTo("datasets", "All rows have been checked.");
         }
         var studies = CreateOfficer(node, request).ListStudies();
-        var model = new HospitalDatasetsPage.Model(
-            node, hospital.Datasets, studies, hospital.StudyLog.Read(), hospital.Privacy);
-        return request.Show<HospitalDatasetsPage>("Datasets", model);
+        return request.Show<HospitalDatasetsPage>("Datasets", new HospitalDatasetsPage.Model(
+            node, hospital.Datasets, studies, hospital.StudyLog.Read(), hospital.Privacy, SetupProblem.List(hospital)));
     }
 
     // A form that is sent twice must not pay twice.
@@ -245,7 +245,7 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         await UseCurrentFile(request).Profiles.ApproveAsync(dataset, renews: isCurrent, request.CancellationToken);
         return request.RedirectTo("datasets", isCurrent
             ? $"The profile of dataset {dataset} is released."
-            : $"The profile of dataset {dataset} had just been released, so nothing more was charged.");
+            : $"The profile of dataset {dataset} has been released since you opened the page. Nothing more was spent.");
     }
 
     private IResult ShowBudget(ConsoleRequest request) =>

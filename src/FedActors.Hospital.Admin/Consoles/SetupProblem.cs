@@ -1,7 +1,4 @@
-using FedActors.Datasets;
-using FedActors.Datasets.Faults;
 using FedActors.Hospital.Admin.Setup;
-using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Faults;
 
 namespace FedActors.Hospital.Admin.Consoles;
@@ -10,14 +7,22 @@ namespace FedActors.Hospital.Admin.Consoles;
 /// <param name="Consequence">What the hospital cannot do until the error is corrected, in a sentence.</param>
 public sealed record SetupProblem(string Consequence, Fault Fault)
 {
+    /// <summary>The only dataset that it concerns; null for all of them.</summary>
+    public string? Dataset { get; init; }
+
+    /// <summary>Whether it keeps this dataset from a snapshot or a profile.</summary>
+    public bool Blocks(string dataset) => (Dataset ?? dataset) == dataset;
+
+    internal static List<SetupProblem> List(IRunningHospital hospital) =>
+        List(hospital.Started, hospital.Privacy?.PolicyFault, hospital.Datasets);
+
     /// <summary>Reads the node file, the opt-out list and the dictionaries as they are now. It runs no query, so the
     /// rows count as they were at their last check.</summary>
-    internal static List<SetupProblem> List(IRunningHospital hospital)
+    internal static List<SetupProblem> List(HospitalNode node, Fault? policyFault, LastCheck last)
     {
         var problems = new List<SetupProblem>();
-        if (hospital.Privacy?.PolicyFault is { } policyFault)
+        if (policyFault is not null)
             problems.Add(new("Nothing leaves this hospital until its policy file is corrected.", policyFault));
-        var node = hospital.Started;
         Try("No study can be approved or renewed until the node file is corrected.", () => node = node.ReadAgain());
         var hasOptOuts = false;
         Try("No snapshot can be taken and no new job can start until the opt-out list is corrected.",
@@ -25,15 +30,20 @@ public sealed record SetupProblem(string Consequence, Fault Fault)
         foreach (var dataset in node.Settings.Datasets)
         {
             var consequence = $"No snapshot of dataset {dataset.Name} can be taken, so its studies cannot be approved.";
-            var check = hospital.Datasets.All.FirstOrDefault(other => other.Name == dataset.Name);
-            if (Try(consequence, () => dataset.ReadDictionary()) && check?.Faults is [var first, ..])
-                problems.Add(new($"At the last check, the rows had errors. {consequence}", first));
-            if (hasOptOuts && LacksPatientIds(hospital.StudyLog.Read(), dataset))
-                problems.Add(new($"The opt-outs cannot be applied. {consequence}", DescribeMissingIds(dataset)));
+            var check = last.All.FirstOrDefault(other => other.Name == dataset.Name);
+            if (!Try(consequence, () => dataset.ReadDictionary(), dataset.Name))
+                continue;
+            if (check?.Faults is [var first, ..])
+                Add($"At the last check, the rows had errors. {consequence}", first, dataset.Name);
+            else if (hasOptOuts && check?.ObstacleToOptOuts is { } obstacle)
+                Add($"The opt-outs cannot be applied. {consequence}", obstacle, dataset.Name);
         }
         return problems;
 
-        bool Try(string consequence, Action read)
+        void Add(string consequence, Fault fault, string? dataset) =>
+            problems.Add(new(consequence, fault) { Dataset = dataset });
+
+        bool Try(string consequence, Action read, string? dataset = null)
         {
             try
             {
@@ -42,23 +52,9 @@ public sealed record SetupProblem(string Consequence, Fault Fault)
             }
             catch (FaultException e)
             {
-                problems.Add(new(consequence, e.Faults[0]));
+                Add(consequence, e.Faults[0], dataset);
                 return false;
             }
         }
     }
-
-    /// <summary>Whether the dataset's newest snapshot had no patient IDs, and the node file still says so.</summary>
-    internal static bool LacksPatientIds(StudyLog studyLog, DatasetOptions dataset)
-    {
-        var approvals = studyLog.Studies.Where(study => study.Plan.Dataset == dataset.Name)
-            .SelectMany(study => study.Approvals);
-        var newest = approvals.MaxBy(approval => approval.At);
-        return dataset.Source.HasOneRowPerPatient && newest is { HasOneRowPerPatient: true };
-    }
-
-    private static Fault DescribeMissingIds(DatasetOptions dataset) => new(DataFaults.OptOutsUnusable,
-        "Patients have opted out, but the query does not say which patient each row belongs to.", dataset.Source.Where,
-        "Make the query return the column patient, with the same ids as the opt-out list, and remove "
-            + "one-row-per-patient.");
 }

@@ -90,6 +90,13 @@ public sealed class ProfileRelease(DataOfficer officer)
         officer.AppendEvent(_ => outcome);
     }
 
+    /// <summary>The noise of a profile, and with it the cost.</summary>
+    internal static NoiseBudget PlanNoise(PrivacyLedger ledger, HospitalPolicy policy)
+    {
+        var (multiplier, delta) = ledger.OpenAccount(policy.Lifetime).PlanShare(Share);
+        return new(new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: multiplier, Delta: delta, Spare: 0));
+    }
+
     private ProfileEntry Find(string dataset) => officer.StudyLog.ReadOrThrow().GetProfile(dataset);
 
     private HospitalPolicy ReadPolicy() =>
@@ -113,9 +120,7 @@ public sealed class ProfileRelease(DataOfficer officer)
             throw new FaultException(tooMany);
         var record = new ReleaseFile(officer.Node.Data, officer.Clock);
         record.RequireWritable();
-        var (multiplier, delta) = ledger.Ledger.OpenAccount(policy.Lifetime).PlanShare(Share);
-        var privacy = new PrivacyPlan(PrivacyMode.PatientLocal, NoiseMultiplier: multiplier, Delta: delta, Spare: 0);
-        var noise = new StepNoise(new NoiseBudget(privacy), query.Length, cap);
+        var noise = new StepNoise(PlanNoise(ledger.Ledger, policy), query.Length, cap);
         var sum = new NoisySum(noise, hospitals: 1, SecureRandomSource.Instance);
         var deviation = Math.ScaleB(sum.Grid.ShareSigma, -sum.Grid.Bits);
 

@@ -38,10 +38,13 @@ internal sealed class HospitalDatasets(HospitalTrainers trainers, SnapshotStore 
         try
         {
             var advice = new List<string>();
-            var cohort = DatasetRows.Read(dataset.Source, dataset.ReadDictionary()).Divide(new(holdoutKey), advice);
-            var localData = cohort.Hospitals[0];
+            var rows = DatasetRows.Read(dataset.Source, dataset.ReadDictionary());
+            var localData = rows.Divide(new(holdoutKey), advice).Hospitals[0];
             notes.AddRange(advice.Select(note => $"Dataset {dataset.Name}: {note}"));
-            return new CheckedDataset(dataset.Name, localData.Train.Count, localData.Test.Count, []);
+            return new CheckedDataset(dataset.Name, localData.Train.Count, localData.Test.Count, [])
+            {
+                ObstacleToOptOuts = rows.FindObstacleToOptOuts(),
+            };
         }
         catch (FaultException e)
         {

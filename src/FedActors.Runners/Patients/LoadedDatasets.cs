@@ -36,7 +36,11 @@ public sealed record LoadedDatasets(IHospitalData Data, ImmutableArray<CheckedDa
 /// <param name="Trained">Patients to train on.</param>
 /// <param name="HeldOut">Patients to evaluate on.</param>
 /// <param name="Faults">Why the dataset gives no snapshot now; empty if it gives one.</param>
-public sealed record CheckedDataset(string Name, int Trained, int HeldOut, ImmutableArray<Fault> Faults);
+public sealed record CheckedDataset(string Name, int Trained, int HeldOut, ImmutableArray<Fault> Faults)
+{
+    /// <summary>What prevents a snapshot as soon as somebody opts out; null if nothing does.</summary>
+    public Fault? ObstacleToOptOuts { get; init; }
+}
 
 /// <summary>Loads a hospital's datasets. Tests replace it with synthetic data.</summary>
 /// <param name="runnerOptions">What the node needs to run scripts and networks.</param>

@@ -199,6 +199,8 @@ public sealed class OfficerConsoleTests : StudyFixture
         await ada.FollowAsync("Check all rows now");
         await ada.FollowAsync("Datasets");
         await ada.SeeAsync("all rows matched the dictionary: 60 patients");
+        await ada.GetByText("Release the profile…").PressAsync("Enter");
+        await ada.SeeAsync("A release has epsilon");
         await ada.SubmitAsync("Release the profile");
         await ada.SeeAsync("The profile of dataset ward is released.");
         await browser.InspectAsync(ada, "officer-profile");
