@@ -205,7 +205,7 @@ CASES = {
     "xray-gated": lambda folder: compare_classifier("child-chest-xray", "patient", Gated, 0.015, folder),
     "skin-large": lambda folder: compare_classifier("skin-lesions", "lesion", large, 0.035, folder),
     "xray-large": lambda folder: compare_classifier("child-chest-xray", "patient", large, 0.035, folder),
-    "skin-20-rounds": lambda folder: correct_drift(20, 0.60, folder),
+    "skin-20-rounds": lambda folder: correct_drift(20, 0.70, folder),
     "skin-100-rounds": lambda folder: correct_drift(100, 0.78, folder),
     "glioma": segment_gliomas,
 }

@@ -12,7 +12,6 @@ using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.SecureSum;
 using FedActors.Protocol.Studies;
-using FedActors.Protocol.Text;
 using FedActors.Reports.Studies;
 
 namespace FedActors.Client.JobFiles;
