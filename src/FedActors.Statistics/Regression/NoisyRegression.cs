@@ -22,7 +22,10 @@ internal sealed class NoisyRegression
 
     // Rules of thumb. CohortCoverageTests compares them with the coefficients that the fits show.
     private const double PatientsPerNoise = 26, EventsPerNoise = 8;
-    private const double EvenPatients = 22, EvenPatientsOfHazards = 45, PropensityFactor = 3;
+    private const double EvenPatients = 22, EvenPatientsOfHazards = 45;
+
+    // For the variance of the noise. Only overlap weights have a bound.
+    private const double OverlapFactor = 3, UnboundedWeightFactor = 18;
 
     private readonly RegressionPlan _plan;
     private readonly RegressionSettings _settings;
@@ -152,7 +155,8 @@ internal sealed class NoisyRegression
 
         RequiredSampleSize CountNeeded(double noise)
         {
-            var variance = noise * noise * (_plan.Propensity is null ? 1 : PropensityFactor);
+            var ofWeights = Propensity?.Plan.FavoursUntreated == true ? OverlapFactor : UnboundedWeightFactor;
+            var variance = noise * noise * (_plan.Propensity is null ? 1 : ofWeights);
             var patients = PatientsPerNoise * Math.Sqrt(variance * size) * size;
             var events = selection.Event is null ? 0 : EventsPerNoise * Math.Sqrt(variance) * size;
             return new RequiredSampleSize("to show its coefficients", patients, events)
