@@ -32,11 +32,12 @@ public sealed class DatabaseDriverTests
     public async Task InstallDriversAndStartServer()
     {
         Needs.RequireProgram(Server, "mariadb-server");
+        // Unlike a node, NuGet needs the system's certificates.
         using var publish = new Fedactors.RunningProcess("dotnet",
         [
             "publish", Path.Combine(Checkout.Root, "packaging", "drivers"), "--disable-build-servers", "-o",
             Drivers,
-        ]);
+        ], ("SSL_CERT_DIR", Environment.GetEnvironmentVariable("SSL_CERT_DIR") ?? "/etc/ssl/certs"));
         Assert.That(publish.Wait().ExitCode, Is.Zero, publish.Printed);
         string[] options = ["--no-defaults", $"--datadir={_folder}/data", $"--user={Environment.UserName}"];
         using var install = new Fedactors.RunningProcess("mariadb-install-db", [.. options, "--skip-test-db"]);
