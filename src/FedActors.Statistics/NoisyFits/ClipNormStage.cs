@@ -131,9 +131,9 @@ internal sealed class ClipNormStage(NoisyModel model) : IAnalysis
     // can be. 0 without such a tail.
     private static double CoverOutcome(CurrentFit fit)
     {
-        var outcome = fit.OutcomeScale;
-        if (fit.Family.OutcomeRange is not { } range || !outcome.IsLopsidedIn(range))
+        if (!fit.HasLopsidedOutcome)
             return 0;
+        var (outcome, range) = (fit.OutcomeScale, fit.Family.OutcomeRange!.Value);
         var reach = Math.Max(outcome.Standardise(range.High), -outcome.Standardise(range.Low));
         return CurrentFit.UsualReach * fit.TypicalScore * CurrentFit.ComputeStretch(reach);
     }

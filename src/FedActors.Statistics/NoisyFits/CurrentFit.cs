@@ -57,6 +57,9 @@ internal sealed class CurrentFit(NoisyModel model, AnalysisState state, FitProgr
     /// <summary>The parameters of the numbers that seem to have a long tail.</summary>
     public int[] LongTails => field ??= [.. Enumerable.Range(1, model.Columns.Length).Where(HasLongTail)];
 
+    /// <summary>Whether the outcome's declared range leaves room for a long tail.</summary>
+    public bool HasLopsidedOutcome => Family.OutcomeRange is { } range && OutcomeScale.IsLopsidedIn(range);
+
     /// <summary>The factor of each coordinate before a score is clipped. A rare level or a long tail gives a few
     /// patients long scores in one direction. Shrinking that direction spares them, and adds noise only there.
     /// </summary>

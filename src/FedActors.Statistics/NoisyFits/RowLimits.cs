@@ -22,6 +22,9 @@ internal sealed record RowLimits(
     private const double InformationRoom = 3.5, MeatRoom = 9, CrossRoom = 4, PointNoiseRoom = 2;
     private const double WeightRoom = 7, ResidualRoom = 5, DriftRoom = 5;
 
+    // As a share of the meat of a score at its limit.
+    private const double TailMeatShare = 0.5;
+
     // A piecewise-exponential model reports its levels, so they get less noise.
     private const double ReportedLevelPrecision = 3;
 
@@ -48,8 +51,11 @@ internal sealed record RowLimits(
         var information = InformationRoom * size * heavy;
         var room = Widen(1, phase.InformationNoise * fit.Patients / (noise * information * Math.Sqrt(2 * size)));
         var cross = Math.Sqrt(room * size * fit.Progress.Correction.Length) * CrossRoom * residual;
-        return new RowLimits(
-            score, room * information, room * MeatRoom * size * residual * residual, cross,
+
+        // The limit of the score spares an outcome's long tail, so its meat must count too.
+        var ofTail = fit.HasLopsidedOutcome ? TailMeatShare * score * score : 0;
+        var meat = Math.Max(room * MeatRoom * size * residual * residual, ofTail);
+        return new RowLimits(score, room * information, meat, cross,
             ChooseForCells(fit.Progress.Times.Count), ChooseForCells(fit.Progress.Hospitals.Count));
 
         CellScales ChooseForCells(int cells)

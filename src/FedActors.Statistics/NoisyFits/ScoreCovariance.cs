@@ -5,14 +5,18 @@ namespace FedActors.Statistics.NoisyFits;
 /// <summary>How much the final score of a fit varies, by sampling and by everything that privacy adds.</summary>
 internal sealed class ScoreCovariance
 {
-    // How far the dispersion may be from what was expected before the final sums, as a share of it.
-    private const double PriorDeviation = 0.25;
+    // How far the dispersion may be from what was expected before the final sums, as a share of it. Only a long
+    // tail can raise it much further.
+    private const double PriorDeviation = 0.25, PriorDeviationOfTail = 2;
 
     // So much of the gap between meat and information may be noise, as a share of the noise's edge.
     private const double ExcessByChance = 0.6, ShortfallByChance = 1.2;
 
     // The bias from clipping the hidden end of a long tail is of the size of the noise, and more for a rate.
     private const double MaxTailAllowance = 1, MaxTailAllowanceOfRate = 6, FactorOfRate = 1.5;
+
+    // The same for the tail of an outcome, which reaches every slope.
+    private const double OutcomeTailAllowance = 0.5;
 
     // The same for each limit that a coordinate has gained for its unlikely survivors.
     private const double AllowancePerStretch = 2, MaxSurvivorAllowance = 4;
@@ -35,7 +39,8 @@ internal sealed class ScoreCovariance
             .Apply(value => Math.Max(value, 0.01 * Dispersion * system.Edge));
 
         var ofStep = found.Information.Noise * found.Information.Noise * step.SquaredLength / 2;
-        var noise = AllowForTails(fit, found, system.Noise.AddToDiagonal(ofStep));
+        var ofScore = system.Noise.Multiply(fit.HasLopsidedOutcome ? 1 + OutcomeTailAllowance : 1);
+        var noise = AllowForTails(fit, found, ofScore.AddToDiagonal(ofStep));
         Noise = AddPropensityNoise(fit, found, AllowForSurvivors(fit, found, noise));
     }
 
@@ -51,7 +56,8 @@ internal sealed class ScoreCovariance
         var information = Math.Max(found.Information.Value.Trace, found.Information.Edge);
         var expected = fit.Progress.Deviation * fit.Progress.Deviation;
         var measured = Math.Max(found.Meat.Value.Trace / information, fit.Model.HasDispersion ? expected / 2 : 1);
-        var noise = found.Meat.Noise * Math.Sqrt(fit.Model.Size) / information / (PriorDeviation * expected);
+        var prior = fit.HasLopsidedOutcome && measured > expected ? PriorDeviationOfTail : PriorDeviation;
+        var noise = found.Meat.Noise * Math.Sqrt(fit.Model.Size) / information / (prior * expected);
         return expected + (measured - expected) / (1 + noise * noise);
     }
 

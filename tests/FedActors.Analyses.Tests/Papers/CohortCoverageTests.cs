@@ -76,6 +76,19 @@ public sealed class CohortCoverageTests
         Assert.That(new Coverage(drawn.FindAll(one => one.Truth.Name == "age")).Width, Is.AtMost(2.5));
     }
 
+    // A few dozen patients with kidney failure make up most of the outcome's variance.
+    [TestCase(1, 1.25)]
+    [TestCase(8, 0.9)]
+    public async Task The_hidden_tail_of_an_outcome_widens_the_intervals(double epsilon, double width)
+    {
+        var model = Models["tuned"].Single(one => one.Formula == "creatinine ~ age + sex");
+
+        var coverage = new Coverage(await model.FitAsync(_folder, epsilon, model.Rows, Resampling.IsFull ? 200 : 30));
+
+        Assert.That(coverage.Width, Is.AtLeast(width));
+        Assert.That(coverage.WorstCovered, Is.AtLeast(LeastCoverage));
+    }
+
     // Patients of recent years are censored early within the last interval.
     [Test]
     public async Task Shorter_follow_up_does_not_pass_for_a_lower_hazard()
