@@ -49,7 +49,7 @@ def choose_device(needs_gpu: bool) -> str:
 class Runner:
     """A network that fits its limits. It keeps weights, and nothing of a row."""
 
-    def __init__(self, file: NetworkFile, memory: int, device: str = "cpu") -> None:
+    def __init__(self, file: NetworkFile, memory: int, device: str = "cpu", is_private: bool = True) -> None:
         network = Network(file)
         self._network = network
         self._device = device
@@ -66,7 +66,7 @@ class Runner:
         self.sizes = [node.size for node in [*network.inputs, network.target, network.prediction]]
         self.sizes += [node.size for node in network.probe_inputs]
         self._max_rows = self._count_fitting_rows(memory)
-        self.block = self._choose_block()
+        self.block = self._choose_block(is_private)
         self._recordings: dict[int, Recording] = {}
 
         # Only now is anything allocated.
@@ -184,14 +184,15 @@ class Runner:
         )
         return (memory - shared_bytes) // row_bytes
 
-    def _choose_block(self) -> int:
+    def _choose_block(self, is_private: bool) -> int:
         """A large block shares the cost of each call among more rows, but needs more stand-ins."""
         longest = max(_count(self._network.trained) + 1, self._network.prediction.size, self.row_length)
         require(4 * longest <= MAX_REPLY_BYTES, f"A row or its gradient has more than {MAX_REPLY_BYTES} bytes.")
         work = max(self._loss.work, self._prediction.work)
         fastest = max(1, int(8 * (_CALL_WORK * len(self._loss.nodes) / work) ** 0.5))
-        # Unless the node sees many blocks ahead, stand-ins fill most places.
-        fillable = max(1, NUMBERS_AHEAD // (8 * longest))
+        # Unless the node sees many blocks ahead, stand-ins fill most places. Only a private block holds gradients.
+        held = longest if is_private else max(self._network.prediction.size, self.row_length)
+        fillable = max(1, NUMBERS_AHEAD // (8 * held))
         most = min(MAX_BLOCK, fastest, fillable, self._max_rows)
         return 1 << (most.bit_length() - 1)
 
@@ -258,7 +259,7 @@ class Session:
         if device == "cuda":
             memory = min(memory, torch.cuda.get_device_properties(0).total_memory)
         with open(self._path, "rb") as stream:
-            self._runner = Runner(NetworkFile(stream), memory, device)
+            self._runner = Runner(NetworkFile(stream), memory, device, request["private"])
         torch.set_num_threads(min(torch.get_num_threads(), self._runner.count_useful_threads()))
         self._runner.try_made_up_rows(request["private"], request["trains"])
         return {"block": self._runner.block, "encoded": self._runner.encoded, "sizes": self._runner.sizes}

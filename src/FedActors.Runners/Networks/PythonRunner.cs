@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -216,10 +217,13 @@ public sealed class PythonRunner : INetworkRunner
 
     private async ValueTask SendWeightsAsync(float[] weights, CancellationToken cancellationToken)
     {
-        if (ReferenceEquals(weights, _sentWeights))
-            return;
-        await AskAsync(new { type = "weights" }, [weights], [], cancellationToken);
+        // Simulated hospitals take turns with equal weights, and comparing them is far cheaper than sending them.
+        if (_sentWeights is null || !HaveSameBits(weights, _sentWeights))
+            await AskAsync(new { type = "weights" }, [weights], [], cancellationToken);
         _sentWeights = weights;
+
+        static bool HaveSameBits(ReadOnlySpan<float> first, ReadOnlySpan<float> second) =>
+            MemoryMarshal.AsBytes(first).SequenceEqual(MemoryMarshal.AsBytes(second));
     }
 
     private async ValueTask<WorkerProcess> EnsureLoadedAsync(CancellationToken cancellationToken)
