@@ -33,7 +33,7 @@ class FedSgdTests(SimulationCase):
             PIL.Image.fromarray(np.random.default_rng(int(file[:-4])).integers(0, 256, (4, 4), np.uint8)).save(file)
         return pd.DataFrame({"hospital": np.repeat(list(SIZES), list(SIZES.values())), "file": files})
 
-    def assert_pooled(self, frame, target, loss, training, create_optimizer, tolerance=0.005):
+    def assert_pooled(self, frame, target, loss, training, create_optimizer, tolerance=0.005, warm_up=1):
         """Every step of the reference uses all rows. The tolerance is a share of each tensor's change."""
         fit = fa.simulation(frame).train(
             target,
@@ -46,8 +46,11 @@ class FedSgdTests(SimulationCase):
         net = copy.deepcopy(self.net)
         images = torch.from_numpy(np.stack([fa.read_image(file, IMAGE) for file in frame.file]))
         optimizer = create_optimizer(net.parameters())
-        schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, 6)
-        for _ in range(6):
+        rounds = training.get("rounds", 6)
+        schedule = torch.optim.lr_scheduler.LambdaLR(
+            optimizer, lambda done: min(1, (done + 1) / warm_up) * (1 + np.cos(np.pi * done / rounds)) / 2
+        )
+        for _ in range(rounds):
             optimizer.zero_grad()
             loss(net(images)[:, 0], torch.tensor(frame[target].to_numpy()).float()).backward()
             optimizer.step()
@@ -86,6 +89,22 @@ class FedSgdTests(SimulationCase):
         )
 
         self.assertRegex(fit.methods, r"16 bits\. [\d.]+% of the values exceeded their range")
+
+    def test_the_default_rate_of_a_wide_network_warms_up(self):
+        frame = self.draw([f"{row}.png" for row in range(100)]).assign(sick=self.random.random(100) < 0.4)
+        self.net = nn.Sequential(nn.Flatten(), nn.Linear(16, 800), nn.Tanh(), nn.Linear(800, 1))
+
+        fit = self.assert_pooled(
+            frame,
+            "sick",
+            F.binary_cross_entropy_with_logits,
+            {"epochs": 1, "rounds": 30},
+            lambda weights: torch.optim.Adam(weights, 0.003 * (100 / 32) ** 0.5),
+            tolerance=0.02,
+            warm_up=3,
+        )
+
+        self.assertIn("after a warm-up of 3 rounds", fit.methods)
 
     def test_full_batches_give_the_weights_of_sgd_even_for_a_target_in_grams(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(grams=self.random.normal(3400, 500, 100).round())

@@ -30,6 +30,8 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     // The learning rate grows with the square root of the batch size (Malladi et al., NeurIPS 2022), up to this factor.
     private const double MaxRateFactor = 4;
 
+    private const double MaxWarmUpShare = 0.1;
+
     [Setting(LocalSgdSettings.MeaningOfRate, Minimum = 1e-12, Maximum = 1e6, Word = "auto")]
     [Caption("Learning rate")]
     public double LearningRate { get; init; }
@@ -121,6 +123,7 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
     internal override IServerOptimizer CreateServerOptimizer(TrainingPlan plan, int round)
     {
         var rate = ChooseRate(plan) * FedAvgSettings.GetDecayFactor(Schedule, (round - 1.0) / Rounds);
+        rate *= Math.Min(1, (double)round / CountWarmUpRounds(plan));
         return new TorchOptimizer(Optimizer, rate, WeightDecay ?? 0, step: round);
     }
 
@@ -146,15 +149,27 @@ internal sealed record FedSgdSettings() : TrainingAlgorithm(Rounds: 500)
         var share = NumberText.Of(100 * GetBatchFraction(plan.Patients), 2);
         var optimizer = UsesAdam ? "AdamW" : "SGD with momentum";
         var schedule = Schedule == RateSchedule.Constant ? "constant" : "cosine";
+        var warmUp = CountWarmUpRounds(plan) is > 1 and var rounds ? $" after a warm-up of {rounds} rounds" : "";
         return "The network was trained by federated SGD: in each round, every hospital sent the gradient of a random "
             + $"{share}% of its training rows. The optimiser was {optimizer}, with a learning rate of "
-            + $"{NumberText.Of(ChooseRate(plan), 3)}, a {schedule} schedule and a weight decay of "
+            + $"{NumberText.Of(ChooseRate(plan), 3)}, a {schedule} schedule{warmUp} and a weight decay of "
             + $"{NumberText.Of(WeightDecay ?? 0)}.";
     }
 
     private double ChooseRate(TrainingPlan plan) => LearningRate > 0
         ? LearningRate
         : FedAvgSettings.GetDefaultLearningRate(plan.Model, Optimizer) * ScaleRate(Math.Max(1, plan.Patients));
+
+    // Adam's first step moves every weight by the whole rate, and so a layer's output by the rate times its inputs.
+    // The rate rises slowly enough to keep that near 1. A job that sets its own rate gets exactly that.
+    private int CountWarmUpRounds(TrainingPlan plan)
+    {
+        if (LearningRate > 0 || !UsesAdam)
+            return 1;
+        var inputs = plan.Model.Layout.Tensors.Where(tensor => tensor.Shape.Length > 1)
+            .Select(tensor => tensor.Length / Math.Max(1, tensor.Shape[0])).DefaultIfEmpty().Max();
+        return (int)Math.Max(1, Math.Min(ChooseRate(plan) * inputs, MaxWarmUpShare * Rounds));
+    }
 
     private double ScaleRate(long allRows)
     {
