@@ -124,7 +124,8 @@ public sealed class ReviewerMethodTests
         Assert.That(tables["subgroups-table"], Is.EqualTo((string[])["Sex", "  Female", "  Male", "All patients"]));
         Assert.That(Figures.List(result).OfType<Forest>().First().Rows[1].Cells[0], Does.Match(@"^\d+/\d+$"));
         Assert.That(
-            Headline.Create(result), Does.StartWith("Illness. Risk ").And.Contain("percentage points (95% CI"));
+            Headline.Create(result), Does.StartWith("Risk ").And.Contain("percentage points (95% CI")
+            .And.EndWith("The outcome is “Illness”."));
     }
 
     [Test]
