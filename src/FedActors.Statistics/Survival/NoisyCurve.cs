@@ -61,7 +61,7 @@ internal sealed class NoisyCurve
             .Order().ToList();
         var estimates = all.ConvertAll(time => _errors.Read(Evaluate(cause, time)));
         var sign = cause == 0 ? 1 : -1;
-        var values = MakeFalling(estimates.ConvertAll(estimate => sign * estimate.Value));
+        var values = FallingFit.Compute(estimates.Select(estimate => estimate with { Value = sign * estimate.Value }));
         return [.. all.Select((time, k) => (time, estimates[k] with { Value = sign * values[k] }))];
     }
 
@@ -93,18 +93,6 @@ internal sealed class NoisyCurve
     public NoisyNumber? Integrate(double end) => end > End
         ? null
         : NoisyNumber.Sum(Enumerable.Range(0, _grid.Find(end) + 1).Select(interval => Integrate(interval, end)));
-
-    // Noise can make a curve rise. Each point becomes the middle of the highest later value and the lowest earlier one.
-    private static double[] MakeFalling(List<double> values)
-    {
-        double[] lowest = [.. values], highest = [.. values];
-        for (var k = 1; k < values.Count; k++)
-        {
-            lowest[k] = Math.Min(lowest[k], lowest[k - 1]);
-            highest[^(k + 1)] = Math.Max(highest[^(k + 1)], highest[^k]);
-        }
-        return [.. lowest.Zip(highest, (low, high) => (low + high) / 2)];
-    }
 
     private bool CensorsMost(int interval) => !_grid.IsTie(interval)
         && _table.GetLeaving(interval, cause: 0).Value > MaxCensoredAtMedian * _table.GetEntering(interval).Value;

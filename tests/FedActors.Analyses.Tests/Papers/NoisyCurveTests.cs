@@ -10,6 +10,7 @@ public sealed class NoisyCurveTests
 {
     private const string Curves = "formula = \"Surv(days, died) ~ drug\"";
     private const string Weights = "propensity { formula = \"drug ~ old\", estimand = overlap }";
+    private const string HalfAYear = "least(180, 1 + luck // 1000000000 % 600)";
 
     // Each is the chance of the drug, and then the hazard.
     private const string Trial = "0.5 AS chance, if(u < 0.5, 0.7, 1) * (1 + site) / 250 AS hazard";
@@ -66,6 +67,25 @@ public sealed class NoisyCurveTests
         Assert.That(ListPoints(result)[^1][0], Is.EqualTo(180));
         Assert.That(result.Tests!.Value[0].P, Is.LessThan(0.001));
         Assert.That(PageRenderer.Render(JobResult.Parse(result.ToBytes())), Does.Contain("<svg"));
+    }
+
+    // A few patients are followed for years, and the noise can lift that end of a curve far above its start.
+    [Test]
+    public async Task The_noisy_end_of_a_long_follow_up_does_not_move_the_early_points()
+    {
+        const string rareDeaths = "0.5 AS chance, if(v > 0.8, 1 / 250, 1e-9) AS hazard";
+        const string longTail = "least(2000, ceil(150 * ((luck // 1000000000 % 10000 + 1) / 10000) ** -0.3))";
+        var keys = $"{Curves}, times = [14, 60, 140]";
+        var exact = ListPoints(await Paper.RunTextAsync(Write(keys, rareDeaths, "mode = off", seen: longTail), "."));
+        var run = NoisyRun.Open(Write(keys, rareDeaths, "epsilon = 2", seen: longTail));
+
+        for (var seed = 0ul; seed < 40; seed++)
+        {
+            var noisy = ListPoints((await run.RunAsync(seed)).Result);
+
+            var errors = noisy.Zip(exact, (point, truth) => Math.Abs(point[1] - truth[1]) / point[2]);
+            Assert.That(errors.ToList(), Has.Count.EqualTo(6).And.All.LessThan(3), $"Seed {seed}");
+        }
     }
 
     [Test]
@@ -136,7 +156,7 @@ public sealed class NoisyCurveTests
         Paper.RunTextAsync(Write(keys, world, "mode = off"), ".");
 
     // The months have no maximum, and are coded 0.5, 1.5 and so on.
-    private static string Write(string keys, string world, string privacy, ulong seed = 0)
+    private static string Write(string keys, string world, string privacy, ulong seed = 0, string seen = HalfAYear)
     {
         var query = $"""
             SELECT 'h' || site AS hospital, old, u < chance AS drug, ceil(-ln(v) / hazard) AS life,
@@ -144,7 +164,7 @@ public sealed class NoisyCurveTests
               if(died, if(luck % 7 < 3, 'stroke', 'other'), 'alive') AS fate
             FROM (SELECT *, {world} FROM (
               SELECT i % 3 AS site, luck, luck // 7 % 2 = 0 AS old, luck // 100 % 1000 / 1000 AS u,
-                (luck // 100000 % 10000 + 0.5) / 10000 AS v, least(180, 1 + luck // 1000000000 % 600) AS seen
+                (luck // 100000 % 10000 + 0.5) / 10000 AS v, {seen} AS seen
               FROM (SELECT range AS i, (md5_number_lower(range || '-{seed}') // 2)::bigint AS luck FROM range(6000))))
             """;
         return $$"""
