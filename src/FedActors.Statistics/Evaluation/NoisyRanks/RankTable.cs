@@ -131,6 +131,8 @@ internal sealed class RankTable
     /// ones.</summary>
     public (double Pairs, double Net) Pair(RankEntry one, RankEntry other)
     {
+        if (!(one.IsEvent || other.IsEvent) || !CanOrder(one, other) || !CanOrder(other, one))
+            return (0, 0);
         var forwards = Precede(one, other);
         var backwards = Precede(other, one);
         var positions = Count(one, RankSum.ScorePositions) + Count(other, RankSum.ScorePositions);
@@ -140,6 +142,14 @@ internal sealed class RankTable
     private static double TakeRoot(double signal) => Math.Sqrt(Math.Max(0, signal));
 
     private static int Count(RankEntry entry, RankSum sum) => entry.Sum == sum ? 1 : 0;
+
+    // A position orders only the patients of its own bin or interval. So most pairs of entries add nothing.
+    private static bool CanOrder(RankEntry one, RankEntry other) => one.Sum switch
+    {
+        RankSum.Patients => true,
+        RankSum.ScorePositions => other.Sum == RankSum.Patients && one.Bin == other.Bin,
+        _ => other.Sum == RankSum.Patients && one.Interval == other.Interval,
+    };
 
     // The chance that the first score is higher, less the chance that it is lower.
     private static double Outrank(RankEntry one, RankEntry other)
