@@ -94,12 +94,11 @@ public static class DeterministicSum
         return Vector512.Shuffle(Vector512.Create(terms[^Count..]), lanes);
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static Vector512<double> CopyRest(ReadOnlySpan<double> terms)
-    {
-        Span<double> rest = stackalloc double[Count];
-        rest.Clear();
-        terms.CopyTo(rest);
-        return Vector512.Create<double>(rest);
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector512<double> CopyRest(ReadOnlySpan<double> terms) => Vector512.Create(
+        ReadOrZero(terms, 0), ReadOrZero(terms, 1), ReadOrZero(terms, 2), ReadOrZero(terms, 3),
+        ReadOrZero(terms, 4), ReadOrZero(terms, 5), ReadOrZero(terms, 6), 0);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static double ReadOrZero(ReadOnlySpan<double> terms, int index) => index < terms.Length ? terms[index] : 0;
 }

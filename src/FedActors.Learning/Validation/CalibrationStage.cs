@@ -3,6 +3,7 @@
 //      Slope:      the outcome on the prediction. Below 1, the predictions are too extreme.
 //  Source:   Cox, Biometrika 1958;45:562; Van Calster et al., BMC Med. 2019;17:230.
 
+using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Settings;
 using FedActors.Core.Steps;
@@ -13,6 +14,7 @@ using FedActors.Tables.Faults;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
+using FedActors.Tables.Questions;
 
 namespace FedActors.Learning.Validation;
 
@@ -28,6 +30,9 @@ internal sealed class CalibrationStage
     private readonly Func<AnalysisState, EvaluatedModel> _getModel;
     private readonly ModelFitStage _intercept;
     private readonly ModelFitStage _slope;
+
+    // The model is final, so each step of a fit has the same rows.
+    private readonly ConditionalWeakTable<JobPatients, PatientTable> _interceptRows = [], _slopeRows = [];
 
     /// <param name="outcome">Binary, Real or Survival. A Cox model has only a slope.</param>
     /// <param name="target">Turns a model's numbers back into the units of the column.</param>
@@ -70,8 +75,10 @@ internal sealed class CalibrationStage
             Errors = counts.HasSeveralRows ? StandardErrors.Cluster : StandardErrors.Model,
         };
         var predict = _getModel(state).Predict;
-        return new FitInput(method, async (patients, cancellationToken) =>
-            Tabulate((await predict(patients, cancellationToken))!, hasSlope));
+        var tables = hasSlope ? _slopeRows : _interceptRows;
+        return new FitInput(method, async (patients, cancellationToken) => tables.TryGetValue(patients, out var known)
+            ? known
+            : tables.GetOrAdd(patients, Tabulate((await predict(patients, cancellationToken))!, hasSlope)));
     }
 
     private PatientTable Tabulate(Predictions rows, bool hasSlope)

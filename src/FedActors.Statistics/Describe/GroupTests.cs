@@ -61,7 +61,11 @@ internal static class GroupTests
         var drawn = groups[0][0] + groups[1][0];
         var observed = FindLogProbability(groups[0][0]);
         var p = 0.0;
-        for (var count = Math.Max(0, drawn - second); count <= Math.Min(first, drawn); count++)
+        // By Hoeffding's inequality, a count further from the mean is less likely than the smallest double.
+        var reach = 20 * Math.Sqrt(drawn);
+        var mean = drawn * first / Math.Max(1, first + second);
+        var last = Math.Min(Math.Min(first, drawn), mean + reach);
+        for (var count = Math.Max(Math.Max(0, drawn - second), Math.Floor(mean - reach)); count <= last; count++)
         {
             if (FindLogProbability(count) is var probability && probability <= observed + 1e-7)
                 p += Math.Exp(probability);

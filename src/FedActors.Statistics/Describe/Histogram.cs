@@ -49,10 +49,14 @@ public sealed record Histogram(ImmutableArray<double> Edges)
     public double[] Count(double[] values)
     {
         var counts = new double[Length];
+        var edges = Edges.AsSpan();
         foreach (var value in values)
         {
-            var index = Edges.BinarySearch(value);
-            counts[index >= 0 ? index + 1 : ~index]++;
+            // A binary search without a branch, which the processor would guess wrongly half of the time.
+            var bin = 0;
+            for (var bins = counts.Length; bins > 1; bins -= bins / 2)
+                bin += bins / 2 * (edges[bin + bins / 2 - 1] <= value ? 1 : 0);
+            counts[bin]++;
         }
         return counts;
     }

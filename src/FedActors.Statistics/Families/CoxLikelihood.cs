@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Tables.Patients;
@@ -24,6 +25,9 @@ internal sealed record TimeTrend(double EventsAtZero, double[] Gradient, double[
 /// <summary>The <see cref="PartialLikelihood"/> of each hospital.</summary>
 public record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Columns, InterceptKind.EachHospital)
 {
+    // Each step of a fit has the same rows, and sorting them takes as long as the step.
+    private static readonly ConditionalWeakTable<PatientTable, PartialLikelihood> Opened = [];
+
     // The search begins without any effect.
     public override bool KeepsFirstSums => !IsWide;
 
@@ -59,6 +63,10 @@ public record CoxLikelihood(int Columns, bool IsBreslow) : Likelihood(Columns, I
         static double Transform(double time) => time > 0 ? Math.Log(time) : 0;
     }
 
-    private protected virtual IPartialLikelihood Open(PatientTable rows) =>
-        new PartialLikelihood(rows, [.. rows.Outcomes.RiskOrder], IsBreslow);
+    private protected virtual IPartialLikelihood Open(PatientTable rows)
+    {
+        if (!Opened.TryGetValue(rows, out var likelihood) || likelihood.IsBreslow != IsBreslow)
+            Opened.AddOrUpdate(rows, likelihood = new PartialLikelihood(rows, IsBreslow));
+        return likelihood;
+    }
 }

@@ -3,7 +3,7 @@
 //      followed. Each hospital estimates that probability alone, and is a stratum. This equals R's finegray() within
 //      each hospital, and then coxph with errors clustered by patient. It is not cmprsk's crr.
 //  Source:   Fine, Gray, JASA 1999;94:496; Geskus, Biometrics 2011;67:39.
-//  Size:     one row for each competing event and each later stretch between two censored times that has an event.
+//  Size:     that of a Cox model. RiskSets.cs adds these patients in one more pass.
 
 using FedActors.Core.Results;
 using FedActors.Protocol.Faults;
@@ -49,16 +49,13 @@ internal sealed class FineGrayFamily : RegressionFamily
     }
 }
 
-/// <summary>Turns patients into the rows of a weighted Cox model.</summary>
+/// <summary>A Cox model in which patients stay at risk after a competing event.</summary>
 /// <param name="outcome">Its event is the cause.</param>
 /// <param name="cause">A level of the status.</param>
 internal sealed class Subdistribution(
     Formula formula, SurvivalOutcome outcome, Expression status, int cause, bool isBreslow)
     : CoxSpec(formula, outcome, isBreslow)
 {
-    // Every time is at least 0.
-    private const double BeforeTimeZero = -1;
-
     public override string Title => "a Fine-Gray model";
     public override string Ratio => "subdistribution hazard ratio";
     public override string? InverseLink => null;
@@ -86,42 +83,12 @@ internal sealed class Subdistribution(
         .. base.Describe(design),
     ];
 
-    // The likelihood of split rows depends on how they are split.
+    // Weighted risk sets give no true likelihood, so its statistics and tests do not apply.
     public override JobResult AddStatistics(JobResult result, FinishedFit finished) => result;
 
-    public override PatientTable Expand(PatientTable rows, PatientRecords records, Design design, bool mayBeRobust)
-    {
-        var periods = ListRiskPeriods(rows.Outcomes.Times.ToArray(), status.Evaluate(records)).ToList();
-        var values = new double[checked(periods.Count * rows.Features)];
-        foreach (var (index, period) in periods.Index())
-            rows.Row(period.Record).CopyTo(values.AsSpan(index * rows.Features));
-        var outcomes = Outcomes.Survival(
-            Read(period => period.Stop), Read(period => rows.Labels[period.Record]),
-            Read(period => rows.Outcomes.Strata[period.Record]), Read(period => period.Start));
-        return new PatientTable(rows.FeatureNames, values, outcomes, Read(period => period.Record))
-        {
-            Weights = Read(period => period.Weight * rows.GetWeight(period.Record)),
-            Offsets = rows.Offsets is { } offsets ? Read(period => offsets[period.Record]) : null,
-        };
-
-        T[] Read<T>(Func<RiskPeriod, T> read) => [.. periods.Select(read)];
-    }
-
-    // Kaplan-Meier for the end of follow-up, just before each time. At a tie, events come before censoring.
-    private static Dictionary<double, double> EstimateCensoringSurvival(double[] times, double[] causes)
-    {
-        var survivalBefore = new Dictionary<double, double>();
-        var survival = 1.0;
-        var remaining = times.Length;
-        foreach (var tie in times.Zip(causes).GroupBy(item => item.First, item => item.Second).OrderBy(tie => tie.Key))
-        {
-            survivalBefore[tie.Key] = survival;
-            remaining -= tie.Count();
-            var censored = tie.Count(level => level == 0);
-            survival *= censored == 0 ? 1 : (double)remaining / (remaining + censored);
-        }
-        return survivalBefore;
-    }
+    public override PatientTable Expand(PatientTable rows, PatientRecords records, Design design, bool mayBeRobust) =>
+        rows.WithOutcomes(
+            rows.Outcomes.KeepAtRisk(Array.ConvertAll(status.Evaluate(records), level => level > 0 && level != cause)));
 
     // The three endings as one category, for the checks of the hospitals' data.
     private Variable DefineEventTypes()
@@ -137,26 +104,4 @@ internal sealed class Subdistribution(
             return level > 0 ? 2 : level;
         }
     }
-
-    private IEnumerable<RiskPeriod> ListRiskPeriods(double[] times, double[] causes)
-    {
-        var censoringSurvival = EstimateCensoringSurvival(times, causes);
-        // A weight only matters at the times of events, and stays the same until somebody is censored.
-        double[] ends = [.. times.Where((_, i) => causes[i] == cause).GroupBy(
-            time => censoringSurvival[time], (_, same) => same.Max()).Order()];
-        foreach (var (record, time) in times.Index())
-        {
-            yield return new RiskPeriod(record, BeforeTimeZero, time, Weight: 1);
-            if (causes[record] == 0 || causes[record] == cause)
-                continue;
-            var start = time;
-            foreach (var end in ends.Where(end => end > time))
-            {
-                yield return new RiskPeriod(record, start, end, censoringSurvival[end] / censoringSurvival[time]);
-                start = end;
-            }
-        }
-    }
-
-    private readonly record struct RiskPeriod(int Record, double Start, double Stop, double Weight);
 }

@@ -27,13 +27,20 @@ internal interface IPartialLikelihood
     double[][] ListScores(double[] parameters);
 }
 
-/// <summary>Cox's partial likelihood of some rows of one hospital.</summary>
-/// <param name="rows">Some or all of <see cref="Outcomes.RiskOrder"/>, in that order.</param>
+/// <summary>Cox's partial likelihood of one hospital's rows.</summary>
 /// <param name="isBreslow">Whether tied times follow Breslow's method instead of Efron's.</param>
-internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool isBreslow) : IPartialLikelihood
+internal sealed class PartialLikelihood(PatientTable patients, bool isBreslow) : IPartialLikelihood
 {
     // A variance below this share of the mean square is a rounding error.
     private const double Rounding = 1e-12;
+
+    private readonly SortedStratum[] _strata =
+    [
+        .. RiskSets.Split(patients.Outcomes, [.. patients.Outcomes.RiskOrder], isBreslow)
+            .Select(sets => SortedStratum.Create(patients, sets)),
+    ];
+
+    public bool IsBreslow => isBreslow;
 
     private int Features => patients.Features;
 
@@ -43,9 +50,9 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
         double[] parameters, Span<double> gradient, Span<double> hessian, Func<double, double>? byTime = null)
     {
         var loss = 0.0;
-        foreach (var sets in RiskSets.Split(patients.Outcomes, rows, isBreslow))
+        foreach (var sorted in _strata)
         {
-            var stratum = new Stratum(patients, sets, parameters, byTime);
+            var stratum = new Stratum(patients, sorted, parameters, byTime);
             loss += stratum.Likelihood.Loss;
             if (!gradient.IsEmpty)
                 AddDerivatives(stratum, gradient, hessian);
@@ -56,17 +63,18 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
     public double[][] ListScores(double[] parameters)
     {
         var scores = Enumerable.Range(0, patients.Units).Select(_ => new double[Features]).ToArray();
-        foreach (var sets in RiskSets.Split(patients.Outcomes, rows, isBreslow))
+        foreach (var sorted in _strata)
         {
-            var stratum = new Stratum(patients, sets, parameters);
+            var stratum = new Stratum(patients, sorted, parameters, byTime: null);
+            var sets = sorted.Sets;
             var risks = stratum.Likelihood.Risks;
-            for (var k = 0; k < Features; k++)
+            foreach (var (k, means) in stratum.AverageRiskSets().Index())
             {
-                var means = stratum.AverageRiskSets(k);
                 var observed = sets.AverageWithinTies(means);
-                var expected = sets.SumEventsAtRisk([.. means.Zip(stratum.Hazards, (mean, hazard) => mean * hazard)]);
-                foreach (var (i, row) in sets.Rows.Index())
-                    scores[patients.GetUnit(row)][k] += stratum.ComputeResidual(i) * patients.Row(row)[k]
+                TensorPrimitives.Multiply<double>(means, stratum.Hazards, means);
+                var expected = sets.SumEventsAtRisk(means);
+                for (var i = 0; i < sets.Rows.Length; i++)
+                    scores[patients.GetUnit(sets.Rows[i])][k] += stratum.Residuals[i] * stratum.GetRow(i)[k]
                         - risks[i] * expected[i] + stratum.RowWeights[i] * observed[i];
             }
         }
@@ -75,8 +83,8 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
 
     private void AddDerivatives(Stratum stratum, Span<double> gradient, Span<double> hessian)
     {
-        foreach (var (i, row) in stratum.Sets.Rows.Index())
-            TensorPrimitives.MultiplyAdd(stratum.Patients.Row(row), stratum.ComputeResidual(i), gradient, gradient);
+        for (var i = 0; i < stratum.Residuals.Length; i++)
+            TensorPrimitives.MultiplyAdd(stratum.GetRow(i), stratum.Residuals[i], gradient, gradient);
         if (!hessian.IsEmpty)
             TensorPrimitives.Add(hessian, SumCovariances(stratum, hessian.Length), hessian);
     }
@@ -85,17 +93,16 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
     private double[] SumCovariances(Stratum stratum, int length)
     {
         var sum = new double[length];
-        foreach (var (i, row) in stratum.Sets.Rows.Index())
-            OuterProducts.Add(stratum.Patients.Row(row), stratum.Expected[i], sum);
+        OuterProducts.AddRows(stratum.Values, stratum.Expected, sum);
         double[] squares = [.. sum];
-        double[][] means = [.. Enumerable.Range(0, Features).Select(stratum.AverageRiskSets)];
-        var mean = new double[Features];
-        for (var e = 0; e < means[0].Length; e++)
+        var events = stratum.EventWeights.Length;
+        var means = new double[events * Features];
+        foreach (var (k, ofInput) in stratum.AverageRiskSets().Index())
         {
-            for (var k = 0; k < Features; k++)
-                mean[k] = means[k][e];
-            OuterProducts.Add(mean, -stratum.EventWeights[e], sum);
+            for (var e = 0; e < events; e++)
+                means[e * Features + k] = ofInput[e];
         }
+        OuterProducts.AddRows(means, Array.ConvertAll(stratum.EventWeights, weight => -weight), sum);
         // An input that varies within no risk set must have a variance of exactly 0, so that a fit can name it.
         for (var k = 0; k < Features; k++)
         {
@@ -109,26 +116,31 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
     // One stratum under given parameters. Its rows have the order of RiskSets.Rows.
     private sealed class Stratum
     {
-        private double[]? _weighted;
+        private readonly SortedStratum _sorted;
 
-        public Stratum(PatientTable patients, RiskSets sets, double[] parameters, Func<double, double>? byTime = null)
+        public Stratum(PatientTable patients, SortedStratum sorted, double[] parameters, Func<double, double>? byTime)
         {
-            Patients = patients;
-            Sets = sets;
-            RowWeights = Array.ConvertAll(sets.Rows, patients.GetWeight);
-            var linearPredictors = Array.ConvertAll(sets.Rows, row => patients.ComputeLinearPredictor(row, parameters));
-            Likelihood = sets.ComputePartialLikelihood(linearPredictors, patients.Weights is null ? null : RowWeights);
+            _sorted = sorted;
+            var (sets, rows) = sorted;
+            RowWeights = rows.Weights is { } weights ? [.. weights] : [.. Enumerable.Repeat(1.0, rows.Rows)];
+            var linearPredictors = new double[rows.Rows];
+            for (var i = 0; i < linearPredictors.Length; i++)
+                linearPredictors[i] = rows.ComputeLinearPredictor(i, parameters);
+            Likelihood = sets.ComputePartialLikelihood(linearPredictors, rows.Weights);
             for (var i = 0; byTime is not null && i < RowWeights.Length; i++)
                 RowWeights[i] *= byTime(patients.Outcomes.Times[sets.Rows[i]]);
             EventWeights = sets.AverageTiedRows(RowWeights);
-            Hazards = [.. EventWeights.Zip(Likelihood.Totals, (weight, total) => weight / total)];
+            Hazards = new double[EventWeights.Length];
+            TensorPrimitives.Divide<double>(EventWeights, Likelihood.Totals, Hazards);
             Expected = sets.SumEventsAtRisk(Hazards);
             TensorPrimitives.Multiply<double>(Expected, Likelihood.Risks, Expected);
+            Residuals = new double[rows.Rows];
+            TensorPrimitives.Multiply(RowWeights, rows.Labels, Residuals);
+            TensorPrimitives.Subtract<double>(Expected, Residuals, Residuals);
         }
 
-        public PatientTable Patients { get; }
-
-        public RiskSets Sets { get; }
+        /// <summary>The inputs, row after row.</summary>
+        public ReadOnlySpan<double> Values => _sorted.Rows.Values;
 
         public RiskSets.CoxLoss Likelihood { get; }
 
@@ -144,18 +156,47 @@ internal sealed class PartialLikelihood(PatientTable patients, int[] rows, bool 
         /// <summary>The number of events that the model expects of each row.</summary>
         public double[] Expected { get; }
 
-        public double ComputeResidual(int index) =>
-            Expected[index] - RowWeights[index] * Patients.Labels[Sets.Rows[index]];
+        /// <summary>For each row: its expected less its observed events.</summary>
+        public double[] Residuals { get; }
 
-        /// <summary>For each event: the mean of one input over the rows at risk, weighted by their hazards.</summary>
-        public double[] AverageRiskSets(int input)
+        public ReadOnlySpan<double> GetRow(int index) => _sorted.Rows.Row(index);
+
+        /// <summary>For each input and event: its mean over the rows at risk, weighted by their hazards.</summary>
+        public IEnumerable<double[]> AverageRiskSets()
         {
-            _weighted ??= new double[Sets.Rows.Length];
-            for (var i = 0; i < _weighted.Length; i++)
-                _weighted[i] = Likelihood.Risks[i] * Patients.Row(Sets.Rows[i])[input];
-            var means = Sets.SumRowsAtRisk(_weighted);
+            var weighted = new double[Residuals.Length];
+            return Enumerable.Range(0, _sorted.Rows.Features).Select(input => AverageRiskSets(input, weighted));
+        }
+
+        private double[] AverageRiskSets(int input, double[] weighted)
+        {
+            var values = Values;
+            var risks = Likelihood.Risks;
+            var features = _sorted.Rows.Features;
+            for (var i = 0; i < weighted.Length; i++)
+                weighted[i] = risks[i] * values[i * features + input];
+            var means = _sorted.Sets.SumRowsAtRisk(weighted);
             TensorPrimitives.Divide<double>(means, Likelihood.Totals, means);
             return means;
+        }
+    }
+
+    // A copy of a stratum's rows in the order of its risk sets, so that each pass reads memory from front to back.
+    private sealed record SortedStratum(RiskSets Sets, PatientTable Rows)
+    {
+        public static SortedStratum Create(PatientTable patients, RiskSets sets)
+        {
+            var values = new double[checked(sets.Rows.Length * patients.Features)];
+            for (var i = 0; i < sets.Rows.Length; i++)
+                patients.Row(sets.Rows[i]).CopyTo(values.AsSpan(i * patients.Features));
+            var events = Array.ConvertAll(sets.Rows, row => patients.Labels[row]);
+            return new(sets, new PatientTable(patients.FeatureNames, values, events)
+            {
+                Weights = Pick(patients.Weights),
+                Offsets = Pick(patients.Offsets),
+            });
+
+            double[]? Pick(double[]? all) => all is null ? null : Array.ConvertAll(sets.Rows, row => all[row]);
         }
     }
 }

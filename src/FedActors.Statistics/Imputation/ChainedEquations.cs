@@ -214,10 +214,7 @@ internal sealed class ChainedEquations(ImputationPlan plan, FormulaFit main, int
         var observedRows = GetCompletedRecords(state, patients).TabulateObserved(chains.Draws, imputation, column);
         if (models.FindLikelihood(column) is not { } likelihood)
         {
-            var rows = Enumerable.Range(0, observedRows.Rows)
-                .Select(
-                    double[] (row) => [.. observedRows.Row(row), models.Standardise(column, observedRows.Labels[row])]);
-            var products = OuterProducts.Sum(rows, observedRows.Features + 1);
+            var products = models.SumProducts(column, observedRows);
             if (plan.HasHospitalIntercepts)
                 HospitalIntercepts.Profile(products, observedRows.Features + 1);
             return products;

@@ -27,6 +27,7 @@ internal sealed class CompletedRecords
     private readonly byte[] _secret;
     private readonly double[][] _observed;                          // by predictor and record, on the predictor's scale
     private readonly int[][] _missing;                              // by target
+    private readonly int[][] _known;                                // by target
     private readonly List<ImputedColumn> _columns;
     private readonly List<(DeclaredColumn Column, double[] Values)> _completeColumns;
 
@@ -47,6 +48,7 @@ internal sealed class CompletedRecords
         _observed = [.. models.Predictors.Select(predictor => predictor.Read(records))];
         _missing = [.. plan.Targets.Select(
             (_, k) => Enumerable.Range(0, patientHashes.Length).Where(i => double.IsNaN(_observed[k][i])).ToArray())];
+        _known = [.. _missing.Select(missing => RecordIndices.Except(missing).ToArray())];
         _columns = [.. plan.Imputed.Select((_, column) => new ImputedColumn(plan, column, records))];
         var requiredColumns = plan.ListColumns(
             [.. plan.Model.Formula.Inputs, .. plan.Model.Survival?.Values ?? [plan.Model.Outcome]]);
@@ -73,11 +75,9 @@ internal sealed class CompletedRecords
 
     private PatientTable ListKnown(double[][] values, int column)
     {
-        int[] observedRows = [.. RecordIndices.Where(i => !double.IsNaN(_observed[column][i]))];
+        var observedRows = _known[column];
         var width = _models.CountInputs(column);
-        var inputs = new double[observedRows.Length * width];
-        foreach (var (row, record) in observedRows.Index())
-            _models.Encode(values, record, column).CopyTo(inputs, row * width);
+        var inputs = _models.Encode(values, observedRows, column);
         var outcomes = Outcomes.Real(Array.ConvertAll(observedRows, record => values[column][record]));
         return new PatientTable([.. Enumerable.Range(0, width).Select(k => $"{k}")], inputs, outcomes);
     }
@@ -127,8 +127,9 @@ internal sealed class CompletedRecords
             var pendingRecords = _missing[column];
             for (var tries = 0; tries < MaxTries && pendingRecords.Length > 0; tries++)
             {
-                foreach (var record in pendingRecords)
-                    values[column][record] = impute(_models.Encode(values, record, column));
+                var inputs = _models.Encode(values, pendingRecords, column).Chunk(_models.CountInputs(column));
+                foreach (var (record, own) in pendingRecords.Zip(inputs))
+                    values[column][record] = impute(own);
                 pendingRecords = _plan.IsOutcome(column) ? [] : ListUnusable(column, values, pendingRecords);
             }
             // An unusable value must not count as the reference of its category.

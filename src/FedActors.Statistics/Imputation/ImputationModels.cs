@@ -44,28 +44,49 @@ internal sealed class ImputationModels(List<Predictor> predictors, double[] mome
         ? new MultinomialLikelihood(CountInputs(column), InterceptKind.FirstColumn, classes)
         : null;
 
-    /// <summary>The inputs of a column's model for one record. A missing value counts as the mean, or as the first
-    /// class.
-    /// </summary>
+    /// <summary>The inputs of a column's model, row after row. A missing value counts as the mean, or as the first
+    /// class.</summary>
     /// <param name="values">For each predictor, one value for each record.</param>
-    public double[] Encode(double[][] values, int record, int column)
+    public double[] Encode(double[][] values, int[] records, int column)
     {
-        var inputs = new double[CountInputs(column)];
-        inputs[0] = 1;
+        var width = CountInputs(column);
+        var inputs = new double[records.Length * width];
+        for (var row = 0; row < records.Length; row++)
+            inputs[row * width] = 1;
         var position = 1;
-        for (var k = 0; k < predictors.Count; k++)
+        foreach (var k in Enumerable.Range(0, predictors.Count).Where(k => k != column))
         {
-            if (k == column)
-                continue;
-            var value = values[k][record];
             var classes = predictors[k].Classes;
-            if (classes.IsEmpty && !double.IsNaN(value))
-                inputs[position] = Standardise(k, value);
-            else if (!double.IsNaN(value) && classes.IndexOf((int)value) is > 0 and var index)
-                inputs[position + index - 1] = 1;
+            var (mean, scale) = (ReadMean(k), ReadScale(k));
+            for (var row = 0; row < records.Length; row++)
+            {
+                var value = values[k][records[row]];
+                if (classes.IsEmpty && !double.IsNaN(value))
+                    inputs[row * width + position] = (value - mean) / scale;
+                else if (!double.IsNaN(value) && classes.IndexOf((int)value) is > 0 and var index)
+                    inputs[row * width + position + index - 1] = 1;
+            }
             position += predictors[k].Width;
         }
         return inputs;
+    }
+
+    /// <summary>The products of the inputs of a number's model and its standardised values, as an upper triangle.
+    /// </summary>
+    /// <param name="known">The patients who have the column.</param>
+    public double[] SumProducts(int column, PatientTable known)
+    {
+        var (mean, scale) = (ReadMean(column), ReadScale(column));
+        var width = known.Features + 1;
+        var rows = new double[known.Rows * width];
+        for (var row = 0; row < known.Rows; row++)
+        {
+            known.Row(row).CopyTo(rows.AsSpan(row * width));
+            rows[row * width + known.Features] = (known.Labels[row] - mean) / scale;
+        }
+        var products = new double[PackedSymmetricMatrix.Length(width)];
+        OuterProducts.AddRows(rows, [.. Enumerable.Repeat(1.0, known.Rows)], products);
+        return products;
     }
 
     public double Standardise(int predictor, double value) => (value - ReadMean(predictor)) / ReadScale(predictor);

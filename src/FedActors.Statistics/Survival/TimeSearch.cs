@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Results;
 using FedActors.Core.Steps;
 using FedActors.Statistics.Fits.Times;
@@ -5,9 +6,9 @@ using FedActors.Tables.Questions;
 
 namespace FedActors.Statistics.Survival;
 
-/// <summary>Counts the patients of each series in ever shorter <see cref="TimeRanges"/>. A series is the patients of
-/// one group with one cause, or its censored patients. A small group gets no curve, so no sum asks for its times.
-/// </summary>
+/// <summary>Counts the patients of each series on a grid, or else in ever shorter <see cref="TimeRanges"/>. A series is
+/// the patients of one group with one cause, or its censored patients. A small group gets no curve, so no sum asks for
+/// its times.</summary>
 internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 {
     /// <inheritdoc cref="AnalysisLimits.Sums"/>
@@ -20,6 +21,11 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
     public const int MaxRanges = MaxExactTimes + MaxVectorLength / TimeRanges.Division.Width;
 
     private const int MaxVectorLength = 1 << 15;
+
+    private static readonly ConditionalWeakTable<TimeRanges, TimeRanges.Division?> Divisions = [];
+
+    private readonly ConditionalWeakTable<JobPatients, TimedPatient[]> _patients = [];
+    private readonly GridCount _grid = new(survival.Outcome.Time, MaxVectorLength);
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 60)
     {
@@ -53,20 +59,22 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 
     public Step? NextStep(AnalysisState state)
     {
-        if (state.Sums >= Limits.MaxRounds || Plan(state) is not { } division)
-            return null;
-        var question =
-            TableQuestion.AskForCounts(division.Length, patients => division.Count(survival.ListSeries(patients)));
-        return new SumStep("curves", survival.Context, question);
+        if (_grid.Plan(state) is [_, ..] series)
+            return Ask(_grid.GetLength(series), patients => _grid.Count(series, patients));
+        return state.Sums < Limits.MaxRounds && Plan(state) is { } division ? Ask(division.Length, division.Count) : null;
     }
 
-    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => state.With(Plan(state)!.Apply(sum.Totals));
+    public AnalysisState Update(AnalysisState state, DecryptedSum sum) => _grid.Plan(state).Count > 0
+        ? _grid.Apply(state, sum.Totals, maxRanges: MaxExactTimes / 2)
+        : state.With(Plan(state)!.Apply(sum.Totals));
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
 
-    private static TimeRanges.Division? Plan(AnalysisState state)
-    {
-        var ranges = state.Find<TimeRanges>()!;
-        return ranges.All.Length <= MaxExactTimes ? ranges.Divide(MaxVectorLength) : null;
-    }
+    // A step and its update need the same division, which takes longer than the sum.
+    private static TimeRanges.Division? Plan(AnalysisState state) => Divisions.GetValue(
+        state.Find<TimeRanges>()!, ranges => ranges.All.Length <= MaxExactTimes ? ranges.Divide(MaxVectorLength) : null);
+
+    private SumStep Ask(int length, Func<IEnumerable<TimedPatient>, double[]> count) =>
+        new("curves", survival.Context, TableQuestion.AskForCounts(length, patients =>
+            count(_patients.GetValue(patients, own => [.. survival.ListSeries(own)]))));
 }

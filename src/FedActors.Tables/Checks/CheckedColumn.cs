@@ -98,7 +98,7 @@ internal sealed class CheckedColumn
 
     private static DataFinding? FindOutliers(LocalColumn all, double[] sample)
     {
-        var sorted = sample.Where(value => !double.IsNaN(value)).Order().ToList();
+        var sorted = CountingSort.SortKnown(sample);
         if (sorted.Count < MinPatients)
             return null;
         // The sample can miss a single far value.

@@ -159,10 +159,15 @@ internal sealed class EventTimes
         var times = _selection.Time!.Evaluate(used);
         var entries = _selection.Entry?.Evaluate(used) ?? new double[times.Length];
         var endings = _ending.Evaluate(used);
-        return
-        [
-            .. Enumerable.Range(0, times.Length).GroupBy(row => used.Patients[row], (_, rows) =>
-                new FollowedPatient(rows.Sum(row => times[row] - entries[row]), (int)rows.Max(row => endings[row]))),
-        ];
+        var patients = new List<FollowedPatient>(used.Count);
+        for (var row = 0; row < times.Length; row++)
+        {
+            var period = new FollowedPatient(times[row] - entries[row], (int)endings[row]);
+            if (row > 0 && used.Patients[row] == used.Patients[row - 1])
+                patients[^1] = new(patients[^1].Time + period.Time, Math.Max(patients[^1].Ending, period.Ending));
+            else
+                patients.Add(period);
+        }
+        return patients;
     }
 }

@@ -51,14 +51,13 @@ internal sealed record NumberProfile(PowerSums Values, PowerSums Logarithms, Pro
     {
         var logarithms = TakeLogarithms(values);
         var sums = PowerSums.Add(sample, values);
-        var frequent = sample.Records.Patients.Zip(values).Where(row => !double.IsNaN(row.Second)).Distinct()
-            .CountBy(row => row.Second).OrderByDescending(value => value.Value).Take(2).ToList();
+        var frequent = sample.ListMostFrequent(values);
         var profile = new NumberProfile(sums, PowerSums.Add(sample, logarithms), Mode: default, Excess: 0)
         {
-            MostFrequent = frequent.FirstOrDefault().Key,
+            MostFrequent = frequent.FirstOrDefault().Value,
         };
-        return frequent is [var first, var second]
-            ? profile with { Mode = new Proportion(first.Value, sums.Patients), Excess = first.Value - second.Value }
+        return frequent is [var (_, first), var (_, second)]
+            ? profile with { Mode = new Proportion(first, sums.Patients), Excess = first - second }
             : profile;
     }
 

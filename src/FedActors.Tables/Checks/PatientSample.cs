@@ -27,6 +27,37 @@ internal sealed class PatientSample
         : expression.Evaluate(Records);
 
     /// <summary>The patients who have a value in at least one row.</summary>
-    public int CountPatients(double[] values) =>
-        Records.Patients.Where((_, row) => !double.IsNaN(values[row])).Distinct().Count();
+    public int CountPatients(double[] values)
+    {
+        var count = 0;
+        var last = -1;
+        for (var row = 0; row < values.Length; row++)
+        {
+            if (double.IsNaN(values[row]) || Records.Patients[row] == last)
+                continue;
+            last = Records.Patients[row];
+            count++;
+        }
+        return count;
+    }
+
+    /// <summary>The two values that most patients have in at least one row. Of equally frequent values, the one in the
+    /// earlier row comes first.</summary>
+    public List<(double Value, int Patients)> ListMostFrequent(double[] values)
+    {
+        var order = CountingSort.OrderOf(values);
+        var best = new List<(int Row, int Patients)>();
+        for (int first = 0, end; first < order.Length; first = end)
+        {
+            var (row, patients) = (order[first], 1);
+            for (end = first + 1; end < order.Length && values[order[end]] == values[row]; end++)
+                patients += Records.Patients[order[end]] == Records.Patients[order[end - 1]] ? 0 : 1;
+            var place = best.Count;
+            while (place > 0 && (patients, best[place - 1].Row).CompareTo((best[place - 1].Patients, row)) > 0)
+                place--;
+            if (place < 2 && !double.IsNaN(values[row]))
+                best = [.. best[..place], (row, patients), .. best[place..].Take(1 - place)];
+        }
+        return best.ConvertAll(item => (values[item.Row], item.Patients));
+    }
 }

@@ -50,7 +50,10 @@ public sealed record SurvivalOutcome(Expression? Start, Expression Time, Express
     }
 
     /// <summary>The time that stands for all that differ from it only by rounding.</summary>
-    public static double KeepTenDigits(double time) => double.IsInteger(time)
+    public static double KeepTenDigits(double time) => double.IsInteger(time) || HasFourDecimals(time)
         ? time
         : double.Parse(time.ToString("E9", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+
+    // Most times have few digits already, and a detour through text would take longer than the whole fit.
+    private static bool HasFourDecimals(double time) => Math.Abs(time) < 1e6 && Math.Round(time * 1e4) / 1e4 == time;
 }

@@ -49,7 +49,7 @@ internal sealed class TermReader(Binder binder, Syntax response)
     {
         ParsingBudget.Check();
         if (syntax.Calls("+"))
-            return DistinctWithinLimits(syntax, syntax.Arguments.SelectMany(ReadSum));
+            return DistinctWithinLimits(syntax, ListSummands(syntax).SelectMany(ReadSum));
         if (syntax.Calls("-"))
             return Subtract(syntax.Arguments.Length == 1 ? [] : ReadSum(syntax.Arguments[0]), syntax.Arguments[^1]);
         if (ReadIntercept(syntax) is { } hasIntercept)
@@ -63,6 +63,20 @@ internal sealed class TermReader(Binder binder, Syntax response)
         else
             return Expand(syntax);
         return [];
+    }
+
+    // A long sum is a deep tree. Joining its terms at each level would take quadratic time.
+    private static IEnumerable<Syntax> ListSummands(Syntax sum)
+    {
+        var pending = new Stack<Syntax>([sum]);
+        while (pending.TryPop(out var next))
+        {
+            if (!next.Calls("+"))
+                yield return next;
+            else
+                foreach (var argument in next.Arguments.Reverse())
+                    pending.Push(argument);
+        }
     }
 
     private List<BigInteger> Subtract(List<BigInteger> terms, Syntax removed)

@@ -1,5 +1,6 @@
 //  Counting sort
-//      Counts the entries of each group. The counts tell where each group begins.
+//      Counts the entries of each group. The counts tell where each group begins. Numbers are sorted like this
+//      by one digit after the other, from the lowest one on.
 //  Source:   Knuth, The Art of Computer Programming, volume 3, 5.2, algorithm D.
 //  Why:      Array.Sort needs a third of a second for a million hashes, because it is not compiled ahead.
 
@@ -9,10 +10,13 @@ using FedActors.Core.Privacy.Sampling;
 namespace FedActors.Tables.Patients;
 
 /// <summary>Sorts in linear time.</summary>
-internal static class CountingSort
+public static class CountingSort
 {
+    private const int DigitBits = 11;
+
     /// <summary>The places of the entries, by group. The entries of one group keep their order.</summary>
     /// <param name="groupOf">The group of each entry: at least 0, and less than <paramref name="groups"/>.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int[] OrderOf(int[] groupOf, int groups)
     {
         var next = new int[groups + 1];
@@ -24,6 +28,46 @@ internal static class CountingSort
         for (var i = 0; i < order.Length; i++)
             order[next[groupOf[i]]++] = i;
         return order;
+    }
+
+    /// <summary>The places of the numbers, from the smallest one on. Equal numbers keep their order.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static int[] OrderOf(ReadOnlySpan<double> numbers)
+    {
+        var keys = new ulong[numbers.Length];
+        var order = new int[numbers.Length];
+        for (var i = 0; i < keys.Length; i++)
+        {
+            // These bits have the order of the numbers, and -0 is 0.
+            var bits = BitConverter.DoubleToInt64Bits(numbers[i] + 0.0);
+            keys[i] = unchecked((ulong)(bits ^ (bits >> 63 | long.MinValue)));
+            order[i] = i;
+        }
+        var digits = new int[keys.Length];
+        for (var shift = 0; shift < 64 && keys.Length > 1; shift += DigitBits)
+        {
+            for (var i = 0; i < digits.Length; i++)
+                digits[i] = (int)(keys[order[i]] >> shift & (1 << DigitBits) - 1);
+            if (!digits.AsSpan().ContainsAnyExcept(digits[0]))
+                continue;
+            var places = OrderOf(digits, groups: 1 << DigitBits);
+            for (var i = 0; i < places.Length; i++)
+                places[i] = order[places[i]];
+            order = places;
+        }
+        return order;
+    }
+
+    /// <summary>The numbers that are not NaN, from the smallest one on.</summary>
+    public static List<double> SortKnown(ReadOnlySpan<double> numbers)
+    {
+        var sorted = new List<double>(numbers.Length);
+        foreach (var place in OrderOf(numbers))
+        {
+            if (!double.IsNaN(numbers[place]))
+                sorted.Add(numbers[place]);
+        }
+        return sorted;
     }
 
     /// <summary>The places of the hashes, from the smallest hash to the largest one.</summary>

@@ -34,11 +34,8 @@ public readonly record struct OutcomePair(int Higher, int Lower)
     // Each row of the upper half meets one of the lower half. So each row with a rare outcome gets a partner.
     private static IEnumerable<OutcomePair> MatchHalves(PatientTable table, int[] rows)
     {
-        var labels = Array.ConvertAll(rows, row => table.Labels[row]);
-        double[] different = [.. labels.ToHashSet()];
-        Array.Sort(different);
-        var ranks = Array.ConvertAll(labels, label => Array.BinarySearch(different, label));
-        var sorted = Array.ConvertAll(CountingSort.OrderOf(ranks, different.Length), index => rows[index]);
+        var order = CountingSort.OrderOf(Array.ConvertAll(rows, row => table.Labels[row]));
+        var sorted = Array.ConvertAll(order, index => rows[index]);
         var half = (sorted.Length + 1) / 2;
         return sorted.Skip(half).Zip(sorted, (higher, lower) => new OutcomePair(higher, lower))
             .Where(pair => table.Labels[pair.Higher] != table.Labels[pair.Lower]);
@@ -66,6 +63,7 @@ public readonly record struct OutcomePair(int Higher, int Lower)
         double ReadEntry(int row) => outcomes.Entries.IsEmpty ? double.NegativeInfinity : outcomes.Entries[row];
 
         bool Outlives(int row, double time) =>
-            outcomes.Times[row] > time || (outcomes.Times[row] == time && table.Labels[row] == 0);
+            outcomes.Competing?.IsCompeting[row] == true
+            || outcomes.Times[row] > time || (outcomes.Times[row] == time && table.Labels[row] == 0);
     }
 }

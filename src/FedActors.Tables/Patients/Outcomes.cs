@@ -22,8 +22,7 @@ public sealed class Outcomes
         _labels = labels;
         _times = times;
         _strata = strata;
-        _riskOrder =
-            [.. Enumerable.Range(0, times.Length).OrderBy(row => strata[row]).ThenByDescending(row => times[row])];
+        _riskOrder = SortByRisk(times, strata);
     }
 
     /// <param name="labels">0 or 1. The array is not copied.</param>
@@ -117,6 +116,19 @@ public sealed class Outcomes
     /// <summary>Survival only: the rows by stratum, and within a stratum the longest time first.</summary>
     public ReadOnlySpan<int> RiskOrder => _riskOrder;
 
+    /// <summary>Null unless rows stay at risk after a competing event. <see cref="Select"/> and <see cref="Concat"/>
+    /// drop it, because it describes all patients of a hospital.</summary>
+    public CompetingEvents? Competing { get; private set; }
+
+    /// <summary>The same outcomes, for a model of a cumulative incidence.</summary>
+    /// <param name="hasCompetingEvent">For each row. Such a row has the label 0.</param>
+    public Outcomes KeepAtRisk(bool[] hasCompetingEvent)
+    {
+        var copy = (Outcomes)MemberwiseClone();
+        copy.Competing = CompetingEvents.Estimate(this, hasCompetingEvent);
+        return copy;
+    }
+
     /// <summary>These rows, in this order.</summary>
     public Outcomes Select(int[] rows)
     {
@@ -147,6 +159,12 @@ public sealed class Outcomes
             all[0].Kind, all[0].Classes, all[0].Unit, [.. all.SelectMany(outcomes => outcomes._labels)],
             [.. all.SelectMany(outcomes => outcomes._times)], [.. strata],
             [.. all.SelectMany(outcomes => outcomes._entries)]);
+    }
+
+    private static int[] SortByRisk(double[] times, int[] strata)
+    {
+        var latestFirst = CountingSort.OrderOf(Array.ConvertAll(times, time => -time));
+        return strata.AsSpan().ContainsAnyExcept(0) ? [.. latestFirst.OrderBy(row => strata[row])] : latestFirst;
     }
 
     private static double[] RequireBinary(double[] labels, string name) =>

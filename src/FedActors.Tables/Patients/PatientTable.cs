@@ -131,6 +131,9 @@ public sealed class PatientTable
     public PatientTable SeparateRows() =>
         new(FeatureNames, Outcomes, _values, unitOfRow: null) { Weights = Weights, Offsets = Offsets };
 
+    public PatientTable WithOutcomes(Outcomes outcomes) =>
+        new(FeatureNames, outcomes, _values, _unitOfRow) { Weights = Weights, Offsets = Offsets };
+
     public double GetWeight(int row) => Weights?[row] ?? 1;
 
     /// <summary>The linear predictor of a row, with its offset.</summary>

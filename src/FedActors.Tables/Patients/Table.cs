@@ -255,12 +255,8 @@ public sealed partial class Column
     {
         var values = new List<double>();
         for (var row = 0; row < rowCount; row += 1 + rowCount / RowsInSample)
-        {
-            if (!double.IsNaN(Number(row)))
-                values.Add(Number(row));
-        }
-        values.Sort();
-        return values;
+            values.Add(Number(row));
+        return CountingSort.SortKnown([.. values]);
     }
 
     /// <summary>The value of a row as text; null if it is missing.</summary>

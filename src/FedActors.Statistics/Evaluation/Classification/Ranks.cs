@@ -3,6 +3,8 @@
 //      one bin tie, and such a pair counts half. Rows in one place have a bin for each score, which is exact.
 //  Source:   Hanley, McNeil, Radiology 1982;143:29.
 
+using FedActors.Tables.Patients;
+
 namespace FedActors.Statistics.Evaluation.Classification;
 
 /// <summary>Ranks a row among all rows, from a histogram of their scores.</summary>
@@ -63,12 +65,10 @@ internal sealed class Ranks
     /// <summary>For each score: how many different scores are lower.</summary>
     public static int[] ListIndices(ReadOnlySpan<double> scores)
     {
-        var sorted = scores.ToArray();
-        var rows = Enumerable.Range(0, sorted.Length).ToArray();
-        Array.Sort(sorted, rows);
+        var rows = CountingSort.OrderOf(scores);
         var indices = new int[rows.Length];
         for (var i = 1; i < rows.Length; i++)
-            indices[rows[i]] = indices[rows[i - 1]] + (sorted[i].Equals(sorted[i - 1]) ? 0 : 1);
+            indices[rows[i]] = indices[rows[i - 1]] + (scores[rows[i]].Equals(scores[rows[i - 1]]) ? 0 : 1);
         return indices;
     }
 

@@ -53,19 +53,30 @@ internal sealed class Concordance
         return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
     }
 
+    private static int[] SortLatestFirst(ReadOnlySpan<double> times) =>
+        CountingSort.OrderOf(Array.ConvertAll(times.ToArray(), time => -time));
+
     private void Sweep(Outcomes truth)
     {
-        var rows = Enumerable.Range(0, _ranks.Length).ToList();
-        var entries = new Queue<int>(rows.OrderByDescending(row => GetEntry(truth, row)));
-        foreach (var tied in rows.GroupBy(row => truth.Times[row]).OrderByDescending(group => group.Key))
+        Predicate<int> isEvent = row => truth.Labels[row] == 1;
+        var rows = SortLatestFirst(truth.Times[.._ranks.Length]);
+        var entries = new Queue<int>(
+            truth.Entries.IsEmpty ? Enumerable.Range(0, rows.Length) : SortLatestFirst(truth.Entries[..rows.Length]));
+        for (int first = 0, end; first < rows.Length; first = end)
         {
-            while (entries.TryPeek(out var late) && GetEntry(truth, late) >= tied.Key)
+            var time = truth.Times[rows[first]];
+            while (entries.TryPeek(out var late) && GetEntry(truth, late) >= time)
                 ChangeRiskSet(entries.Dequeue(), -1);
-            foreach (var row in tied.Where(row => truth.Labels[row] != 1))
+            for (end = first; end < rows.Length && truth.Times[rows[end]] == time; end++)
+            {
+                if (truth.Labels[rows[end]] != 1)
+                    ChangeRiskSet(rows[end], 1);
+            }
+            var events = Array.FindAll(rows[first..end], isEvent);
+            foreach (var row in events)
+                CompareEvent(row);
+            foreach (var row in events)
                 ChangeRiskSet(row, 1);
-            var events = tied.Where(row => truth.Labels[row] == 1).ToList();
-            events.ForEach(CompareEvent);
-            events.ForEach(row => ChangeRiskSet(row, 1));
         }
         foreach (var row in entries)
             ChangeRiskSet(row, -1);

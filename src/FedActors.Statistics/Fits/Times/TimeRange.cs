@@ -12,9 +12,6 @@ internal readonly record struct TimedPatient(int Series, long Tick)
 /// </summary>
 public sealed record TimeRange(int Series, long Low, long High)
 {
-    private static readonly Comparer<TimeRange> ByEnd =
-        Comparer<TimeRange>.Create((range, other) => (range.Series, range.High).CompareTo((other.Series, other.High)));
-
     public long Patients { get; init; }
 
     /// <summary>A tick among those of its patients. If they all have one tick, it is that one.</summary>
@@ -29,9 +26,16 @@ public sealed record TimeRange(int Series, long Low, long High)
     /// <param name="ranges">By series and time. They do not overlap.</param>
     internal static int Find(List<TimeRange> ranges, TimedPatient patient)
     {
-        var index = ranges.BinarySearch(new TimeRange(patient.Series, patient.Tick, patient.Tick), ByEnd);
-        if (index < 0)
-            index = ~index;
+        var index = 0;
+        for (var end = ranges.Count; index < end;)
+        {
+            var middle = (index + end) / 2;
+            var range = ranges[middle];
+            if (range.Series < patient.Series || range.Series == patient.Series && range.High < patient.Tick)
+                index = middle + 1;
+            else
+                end = middle;
+        }
         var holdsHer = index < ranges.Count && ranges[index].Series == patient.Series
             && ranges[index].Low <= patient.Tick;
         return holdsHer ? index : -1;
