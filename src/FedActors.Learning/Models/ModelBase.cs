@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Tables.Inputs;
@@ -6,11 +7,10 @@ using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Learning.Models;
 
-/// <summary>The base of all models. It checks the arguments, so that a model only has to compute one row.</summary>
+/// <summary>The base of all models. It checks the arguments, so that a model only has to compute its rows.</summary>
 internal abstract class ModelBase : IModel
 {
     private const int MaxClasses = 1_000;
-    private const int MaxOnStack = 1_000;
 
     private protected ModelBase(int features, ModelLayout layout)
     {
@@ -35,6 +35,10 @@ internal abstract class ModelBase : IModel
     internal int Features { get; }
 
     private protected OutputLayer Output { get; }
+
+    /// <summary>The most rows that <see cref="Forward"/> and <see cref="Backward"/> take, one after the other. Their
+    /// scratch is as many times as long.</summary>
+    private protected virtual int RowsAtOnce => 1;
 
     /// <inheritdoc />
     public abstract string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs);
@@ -88,7 +92,7 @@ internal abstract class ModelBase : IModel
         return loss;
     }
 
-    /// <summary>Writes the scores of one row to the end of the scratch.</summary>
+    /// <summary>Writes the scores of the rows to the end of the scratch.</summary>
     private protected abstract void Forward(
         ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch);
 
@@ -101,17 +105,29 @@ internal abstract class ModelBase : IModel
     private double Pass(ReadOnlySpan<double> parameters, PatientBatch batch, Span<double> gradient)
     {
         gradient.Clear();
-        var scratch = ScratchLength <= MaxOnStack ? stackalloc double[ScratchLength] : new double[ScratchLength];
-        var table = batch.Patients;
+        var rows = Math.Min(RowsAtOnce, batch.Count);
+        var buffer = ArrayPool<double>.Shared.Rent(rows * (Features + ScratchLength));
         var loss = 0.0;
-        for (var i = 0; i < batch.Count; i++)
-        {
-            var index = batch.RowAt(i);
-            var row = new PatientRow { Weight = 1, Terms = table.Row(index), Outcome = table.Labels[index] };
-            loss += AddGradient(parameters, row, gradient, scratch);
-        }
+        for (var first = 0; first < batch.Count; first += rows)
+            AddRows(parameters, batch.Slice(first, Math.Min(rows, batch.Count - first)), gradient, buffer, ref loss);
+        ArrayPool<double>.Shared.Return(buffer);
         TensorPrimitives.Multiply(gradient, 1.0 / batch.Count, gradient);
         return loss / batch.Count;
+    }
+
+    private void AddRows(
+        ReadOnlySpan<double> parameters, PatientBatch rows, Span<double> gradient, Span<double> buffer, ref double loss)
+    {
+        var inputs = rows.ReadInputs(buffer);
+        var scratch = buffer.Slice(inputs.Length, rows.Count * ScratchLength);
+        Forward(parameters, inputs, scratch);
+        var residuals = scratch[^(rows.Count * Layout.Outputs)..];
+        for (var i = 0; i < rows.Count; i++)
+            loss += Output.Differentiate(
+                residuals.Slice(i * Layout.Outputs, Layout.Outputs), rows.Patients.Labels[rows.RowAt(i)]);
+        Subnormals.Flush(residuals);
+        if (!gradient.IsEmpty)
+            Backward(parameters, inputs, scratch, gradient);
     }
 
     private static void CheckLength(int actual, int expected, string name)

@@ -45,7 +45,7 @@ internal sealed class MultilayerPerceptron : ModelBase
         var neurons = 0;
         foreach (var (inputs, outputs) in sizes.Zip(sizes.Skip(1)))
         {
-            layers.Add(new Layer(inputs, outputs, offset, neurons..(neurons + outputs)));
+            layers.Add(new Layer(inputs, outputs, offset, neurons));
             offset += (inputs + 1) * outputs;
             neurons += outputs;
         }
@@ -60,6 +60,9 @@ internal sealed class MultilayerPerceptron : ModelBase
     public override string Formula =>
         $"a = {EnumText.Of(_activation)}(biases + a * weights), layer by layer from a = input, the last layer without "
             + $"{EnumText.Of(_activation)}; then, with z = a, {Output.Formula}";
+
+    // The weights are then read once for many rows.
+    private protected override int RowsAtOnce => 64;
 
     /// <inheritdoc />
     public override string Export(OnnxGraph graph, ReadOnlySpan<double> parameters, string inputs)
@@ -83,13 +86,14 @@ internal sealed class MultilayerPerceptron : ModelBase
     private protected override void Forward(
         ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch)
     {
+        var rows = inputs.Length / Features;
         for (var l = 0; l < _layers.Length; l++)
         {
             var layer = _layers[l];
-            var outputs = scratch[layer.Neurons];
-            parameters[layer.Biases].CopyTo(outputs);
-            for (var i = 0; i < layer.In; i++)
-                TensorPrimitives.MultiplyAdd(parameters[layer.GetWeightRange(i)], inputs[i], outputs, outputs);
+            var outputs = scratch[layer.GetNeurons(rows)];
+            for (var row = 0; row < rows; row++)
+                parameters[layer.Biases].CopyTo(outputs[(row * layer.Out)..]);
+            MatrixProduct.Add(inputs, parameters[layer.Weights], layer.Out, outputs);
             if (l < _layers.Length - 1)
                 Activate(outputs);
             Subnormals.Flush(outputs);
@@ -101,23 +105,29 @@ internal sealed class MultilayerPerceptron : ModelBase
     private protected override void Backward(
         ReadOnlySpan<double> parameters, ReadOnlySpan<double> inputs, Span<double> scratch, Span<double> gradient)
     {
+        var rows = inputs.Length / Features;
         for (var l = _layers.Length - 1; l >= 0; l--)
         {
             var layer = _layers[l];
-            var hidden = l > 0 ? scratch[_layers[l - 1].Neurons] : [];
-            var layerInputs = l > 0 ? hidden : inputs;
-            var deltas = scratch[layer.Neurons];
-            TensorPrimitives.Add(gradient[layer.Biases], deltas, gradient[layer.Biases]);
-            for (var i = 0; i < layer.In; i++)
+            var hidden = l > 0 ? scratch[_layers[l - 1].GetNeurons(rows)] : [];
+            var deltas = scratch[layer.GetNeurons(rows)];
+            MatrixProduct.AddTransposed(l > 0 ? hidden : inputs, deltas, layer.Out, gradient[layer.Weights]);
+            for (var row = 0; row < rows; row++)
             {
-                var weights = layer.GetWeightRange(i);
-                TensorPrimitives.MultiplyAdd(deltas, layerInputs[i], gradient[weights], gradient[weights]);
+                var own = deltas.Slice(row * layer.Out, layer.Out);
+                TensorPrimitives.Add(gradient[layer.Biases], own, gradient[layer.Biases]);
                 if (l > 0)
-                    hidden[i] =
-                        ComputeActivationDerivative(hidden[i]) * DeterministicSum.Dot(parameters[weights], deltas);
+                    Propagate(parameters[layer.Weights], own, hidden.Slice(row * layer.In, layer.In));
             }
             Subnormals.Flush(hidden);
         }
+    }
+
+    private void Propagate(ReadOnlySpan<double> weights, ReadOnlySpan<double> deltas, Span<double> hidden)
+    {
+        for (var i = 0; i < hidden.Length; i++)
+            hidden[i] = ComputeActivationDerivative(hidden[i])
+                * DeterministicSum.Dot(weights.Slice(i * deltas.Length, deltas.Length), deltas);
     }
 
     private void Activate(Span<double> preActivations)
@@ -148,16 +158,15 @@ internal sealed class MultilayerPerceptron : ModelBase
     }
 
     /// <param name="Offset">Where the layer's weights begin among the parameters.</param>
-    /// <param name="Neurons">Where its outputs lie in the scratch.</param>
-    private sealed record Layer(int In, int Out, int Offset, Range Neurons)
+    /// <param name="EarlierNeurons">The neurons of all earlier layers.</param>
+    private sealed record Layer(int In, int Out, int Offset, int EarlierNeurons)
     {
-        public Range Biases => GetWeightRange(In);
+        /// <summary>From each input to all outputs.</summary>
+        public Range Weights => Offset..(Offset + In * Out);
 
-        /// <summary>The weights from one input to all outputs.</summary>
-        public Range GetWeightRange(int input)
-        {
-            var start = Offset + input * Out;
-            return start..(start + Out);
-        }
+        public Range Biases => Weights.End..(Offset + (In + 1) * Out);
+
+        /// <summary>Where its outputs lie in the scratch, row after row.</summary>
+        public Range GetNeurons(int rows) => (rows * EarlierNeurons)..(rows * (EarlierNeurons + Out));
     }
 }

@@ -36,6 +36,17 @@ public readonly ref struct PatientBatch
     /// <param name="index">0 to <see cref="Count"/> - 1.</param>
     public int RowAt(int index) => _isRange ? _first + index : _rows[index];
 
+    /// <summary>The inputs, row after row. They may lie at the start of the buffer.</summary>
+    internal ReadOnlySpan<double> ReadInputs(Span<double> buffer)
+    {
+        var width = Patients.Features;
+        if (_isRange || Count == 1)
+            return Patients.Values.Slice(RowAt(0) * width, Count * width);
+        for (var i = 0; i < Count; i++)
+            Patients.Row(_rows[i]).CopyTo(buffer[(i * width)..]);
+        return buffer[..(Count * width)];
+    }
+
     /// <summary>Part of the batch.</summary>
     internal PatientBatch Slice(int start, int count) => _isRange
         ? new PatientBatch(Patients, default, _first + start, count, true)
