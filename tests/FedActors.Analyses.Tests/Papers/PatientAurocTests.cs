@@ -66,6 +66,56 @@ public sealed class PatientAurocTests
         Assert.That(single.Steps.Single(step => step.Name == "evaluate").Rounds, Is.EqualTo(2));
     }
 
+    // A hundred tiles make the patients' means lie far closer together than the tiles.
+    [TestCase(4)]
+    [TestCase(100)]
+    [Category("Slow")]
+    public async Task With_noise_the_interval_covers_the_AUROC_over_patients(int tiles)
+    {
+        var exact = await Paper.RunTextAsync(WriteSlides(tiles, "mode = off"), ".");
+        var run = NoisyRun.Open(WriteSlides(tiles, $"epsilon = 2, rows-per-patient = {tiles}"));
+
+        var results = new List<JobResult>();
+        for (var seed = 0ul; seed < 10; seed++)
+            results.Add((await run.RunAsync(seed)).Result);
+
+        var truth = exact.Metrics!.PatientAuroc!.Value;
+        Assert.That(truth, Is.GreaterThan(exact.Metrics!.Auroc!.Value + 0.1));
+        Assert.That(results.Average(result => result.Metrics!.PatientAuroc!.Value), Is.EqualTo(truth).Within(0.02));
+        Assert.That(results.Select(result => result.Metrics!.PatientAurocInterval!.Value)
+            .Count(interval => interval.Low < truth && truth < interval.High), Is.AtLeast(9));
+        Assert.That(Headline.Create(results[0]), Does.StartWith("Patient AUROC 0."));
+    }
+
+    [TestCase(1, "false")]
+    [TestCase(4, "patient % 10 = 0 AND tile = 0")]
+    [Category("Slow")]
+    public async Task With_noise_single_rows_and_mixed_outcomes_give_no_AUROC_over_patients(int tiles, string flipped)
+    {
+        var run = NoisyRun.Open(WriteSlides(tiles, $"epsilon = 2, rows-per-patient = {tiles}", flipped));
+
+        var result = (await run.RunAsync(seed: 1)).Result;
+
+        Assert.That((result.Metrics!.Auroc is > 0.5, result.Metrics!.PatientAuroc), Is.EqualTo((true, (double?)null)));
+    }
+
+    private static string WriteSlides(int tiles, string privacy, string flipped = "false")
+    {
+        var query = FormattableString.Invariant($"""
+            SELECT 'h' || patient % 3 AS hospital, patient, (patient % 7 < 3) != ({flipped}) AS sick,
+              md5_number_lower(patient || '-' || tile) % 1000 / 250 - 2 + (patient % 7 < 3)::INT * {1.8 / Math.Sqrt(tiles)} AS x
+            FROM range(900) patients(patient), range({tiles}) tiles(tile)
+            """);
+        return $$"""
+            job {
+              name = slides, analysis = validate, target = sick, prediction = "plogis(x)"
+              privacy { {{privacy}} }
+              dictionary { x { type = number, minimum = -4, maximum = 4 }, sick.type = boolean }
+              data.query = "{{query.ReplaceLineEndings(" ")}}"
+            }
+            """;
+    }
+
     private static double RankPatients()
     {
         var means = Tiles.GroupBy(tile => tile.Patient)

@@ -44,6 +44,7 @@ internal sealed class FuzzCoverage
         "train on Training", "train on HeldOut", "train on All", "train on All after HeldOut",
         "train with start-from", "validate with start-from", "validate with model.from",
         "train MagnitudeHistogram", "train MissingQuery", "train LocationQuery",
+        "validate InfluenceQuery", "train InfluenceQuery", "validate MeanQuantileQuery", "validate MeanRankQuery",
     ];
 
     private readonly HashSet<string> _reached = [];

@@ -53,18 +53,24 @@ public sealed record EvaluationQuery(
 /// <summary>Counts the patients in the cells of each scale. A row adds its weight, divided by the root of the number
 /// of scales, to one cell of each. So its vector is as long as its weight.</summary>
 /// <param name="Scales">One for each value of a prediction.</param>
-internal sealed record QuantileQuery(IRowPredictor Predictor, ImmutableArray<RankScale> Scales) : IPatientQuery
+/// <param name="CountsSeveralRows">Whether the vector ends with the counts of <see cref="NoisyPatientAuroc"/>.</param>
+internal sealed record QuantileQuery(IRowPredictor Predictor, ImmutableArray<RankScale> Scales, bool CountsSeveralRows)
+    : IPatientQuery
 {
     public int ScratchLength => Predictor.ScratchLength;
 
     public void Write(PatientRows patient, Span<double> vector)
     {
+        var mean = new PatientMean();
         foreach (var row in patient)
         {
             var values = Predictor.Predict(row, patient.Scratch);
             for (var k = 0; k < Scales.Length; k++)
                 vector[k * RankScale.Cells + Scales[k].FindCell(values[k])] += row.Weight / Math.Sqrt(Scales.Length);
+            mean.Add(row, values[0]);
         }
+        if (CountsSeveralRows)
+            NoisyPatientAuroc.Count(mean, vector);
     }
 }
 

@@ -77,7 +77,9 @@ internal sealed class NoisyRiskEvaluation(NoisyOutcome outcome) : NoisyRankEvalu
     }
 
     // With fewer pairs, the AUROC could divide by 0.
-    public override bool CanShow(NoisyConcordance concordance) => concordance.SignalToNoise >= 2;
+    public static bool HasEnoughPairs(NoisyConcordance concordance) => concordance.SignalToNoise >= 2;
+
+    public override bool CanShow(NoisyConcordance concordance) => HasEnoughPairs(concordance);
 
     protected override PerformanceRow AddFigures(PerformanceRow row, NoisyConcordance concordance, double[] totals)
     {

@@ -50,6 +50,8 @@ public sealed class PrivateEvaluation
         NoisyEstimate? influences = progress.Influences is var (sums, own) ? new(sums[0], 0, own * own) : null;
         _overall = CreateEvaluation(goal, _outcome with { Noise = noise, Influences = influences });
         _byLevel = CreateEvaluation(rankOnly, _outcome with { Noise = double.PositiveInfinity });
+        if (goal.Target.Kind == OutcomeKind.Binary && Predictions == 1)
+            ByPatient = new NoisyPatientAuroc(_outcome, progress);
         RequiredPatients = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
     }
 
@@ -64,6 +66,9 @@ public sealed class PrivateEvaluation
 
     /// <inheritdoc cref="NoisyOutcome.Scales"/>
     internal ImmutableArray<RankScale> Scales => _outcome.Scales;
+
+    /// <summary>Null unless the job evaluates one prediction of yes or no.</summary>
+    internal NoisyPatientAuroc? ByPatient { get; }
 
     /// <summary>2 if the job compares the model with another prediction, and otherwise 1.</summary>
     internal int Predictions => _outcome.TypicalScores.Length;
@@ -115,12 +120,13 @@ public sealed class PrivateEvaluation
             result = result.Explain("A class or subgroup has no figures if it has too few patients for the noise.");
         if (result.Metrics is { Rmse: null, Own.IsEmpty: true } metrics)
             result = result.Explain(DescribePooling(metrics.CIndex is null ? "AUROC" : "C-index"));
-        result = result.Add(PerformanceRow.Table.Write(rows));
+        result = (ByPatient?.Publish(result) ?? result).Add(PerformanceRow.Table.Write(rows));
         return _progress.Differences is { } differences ? PublishComparison(differences, result) : result;
     }
 
-    internal EvaluationRequest RequestQuantiles() =>
-        new(Scales.Length * RankScale.Cells, predictor => new QuantileQuery(Extend(predictor), Scales));
+    internal EvaluationRequest RequestQuantiles() => new(
+        Scales.Length * RankScale.Cells + (ByPatient is null ? 0 : NoisyPatientAuroc.CountsLength),
+        predictor => new QuantileQuery(Extend(predictor), Scales, CountsSeveralRows: ByPatient is not null));
 
     internal EvaluationRequest RequestMetrics()
     {
