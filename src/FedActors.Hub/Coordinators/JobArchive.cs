@@ -92,8 +92,7 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         if (isAsking)
             return;
         _holders =
-            new(job.Holders.Where(
-                hospital => generation.Members.Contains(hospital) && hospitals.ExplainAbsence(hospital) is null));
+            new(job.Holders.Intersect(generation.Members).Where(hospital => hospitals.ExplainAbsence(hospital) is null));
         AskNextHolder(wanted.Id, generation);
     }
 

@@ -70,7 +70,7 @@ internal sealed class ResultAgreement(
     public void Begin(DateTimeOffset now)
     {
         OpenedAt = now;
-        _proposers = new(_asked.Where(generation.Members.Contains));
+        _proposers = new(_asked.Intersect(generation.Members));
         AskNextProposer(now);
     }
 

@@ -16,6 +16,9 @@ internal sealed class MajorityVote<TKey, TAnswer> where TKey : notnull
     /// <summary>All hospitals that have answered.</summary>
     public IEnumerable<HospitalId> Hospitals => _groups.Values.SelectMany(group => group.Keys.Order());
 
+    /// <summary>The number of answers.</summary>
+    public int Count => _groups.Values.Sum(group => group.Count);
+
     /// <summary>Returns the number of the answer's group.</summary>
     public int Add(TKey key, HospitalId hospital, TAnswer answer)
     {

@@ -406,6 +406,10 @@ internal sealed class SupervisorMachine(HubContext hub) : StateMachine
 
     private void CheckReadiness()
     {
+        // Listing the answers after each of them would take quadratic time.
+        var answers = _ready.Count + _deals.Count + _uploads.Count;
+        if (answers < CurrentQuorum.CountNeeded(Offer.Participants.Length) && _pending.Awaited.Count > _ready.Count)
+            return;
         var willing = Answered.ToList();
         if (CanMakeSum(willing))
             Confirm(willing);

@@ -192,11 +192,11 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
     private OrderedDictionary<Digest, StudyProtocol.IStudyQuestion> ListRequests(HospitalId hospital)
     {
         var requests = new OrderedDictionary<Digest, StudyProtocol.IStudyQuestion>();
-        foreach (var study in scheduler.State.Studies.Where(study => ListConcerned(study).Contains(hospital)))
+        foreach (var study in scheduler.State.Studies.Where(study => IsConcerned(study, hospital)))
             requests[study.Hash] = new StudyRelayed(study);
         foreach (var job in scheduler.Queue.Unfinished.Select(launcher => launcher.Job.Signed))
         {
-            if (scheduler.State.FindStudy(job.Study)!.Plan.Hospitals.Contains(hospital))
+            if (scheduler.State.FindStudy(job.Study)!.Plan.Hospitals.BinarySearch(hospital) >= 0)
                 requests[job.Hash] = new JobRelayed(job);
         }
         return requests;
@@ -228,13 +228,19 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     // A hospital refuses a version that is older than one it has. So it gets them in their order.
     private bool LacksEarlier(HospitalId hospital, SignedStudy study) => scheduler.State.ListVersions(study.Plan.Name)
-        .TakeWhile(version => version != study).Where(version => ListConcerned(version).Contains(hospital))
+        .TakeWhile(version => version != study).Where(version => IsConcerned(version, hospital))
         .Any(version => !FindPartner(hospital).Has(version.Hash));
 
     // A hospital also learns of the versions that have removed it.
-    private IEnumerable<HospitalId> ListConcerned(SignedStudy study) => scheduler.State.ListVersions(study.Plan.Name)
-        .Where(version => version.Plan.Version <= study.Plan.Version).SelectMany(version => version.Plan.Hospitals)
-        .Distinct();
+    private IEnumerable<StudyPlan> ListPlansUpTo(SignedStudy study) => scheduler.State.ListVersions(study.Plan.Name)
+        .Select(version => version.Plan).Where(plan => plan.Version <= study.Plan.Version);
+
+    private IEnumerable<HospitalId> ListConcerned(SignedStudy study) =>
+        ListPlansUpTo(study).SelectMany(plan => plan.Hospitals).Distinct();
+
+    // The hospitals of a valid plan are sorted.
+    private bool IsConcerned(SignedStudy study, HospitalId hospital) =>
+        ListPlansUpTo(study).Any(plan => plan.Hospitals.BinarySearch(hospital) >= 0);
 
     private void AddWaiting(PendingQuery person)
     {
@@ -286,7 +292,7 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
 
     // A suspended hospital gets no message either.
     private bool IsAttached(HospitalId hospital) =>
-        Hospitals.Members.Contains(hospital) && Hospitals.ExplainAbsence(hospital) is null;
+        Hospitals.Members.BinarySearch(hospital) >= 0 && Hospitals.ExplainAbsence(hospital) is null;
 
     private HospitalAnswers FindPartner(HospitalId hospital) =>
         _partners.GetValueOrDefault(hospital) ?? (_partners[hospital] = new HospitalAnswers());
