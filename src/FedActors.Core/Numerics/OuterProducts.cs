@@ -24,7 +24,7 @@ public static class OuterProducts
             if (x[k] == 0)
                 continue;
             var destination = matrix.Slice(PackedSymmetricMatrix.RowStart(x.Length, k), x.Length - k);
-            AddMultiple(x[k..], weight * x[k], destination);
+            ShortVector.AddFusedMultiple(x[k..], weight * x[k], destination);
         }
     }
 
@@ -80,24 +80,9 @@ public static class OuterProducts
             {
                 var x = rows.Slice(row * order + k, destination.Length);
                 if (x[0] != 0)
-                    AddMultiple(x, weights[row] * x[0], destination);
+                    ShortVector.AddFusedMultiple(x, weights[row] * x[0], destination);
             }
         }
-    }
-
-    // The same bits as TensorPrimitives.FusedMultiplyAdd, whose checks take longer than these short rows.
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static void AddMultiple(ReadOnlySpan<double> x, double factor, Span<double> destination)
-    {
-        var factors = Vector256.Create(factor);
-        var k = 0;
-        for (; k + Vector256<double>.Count <= x.Length; k += Vector256<double>.Count)
-        {
-            var sums = Vector256.Create<double>(destination[k..]);
-            Vector256.FusedMultiplyAdd(Vector256.Create(x[k..]), factors, sums).CopyTo(destination[k..]);
-        }
-        for (; k < x.Length; k++)
-            destination[k] = Math.FusedMultiplyAdd(x[k], factor, destination[k]);
     }
 
     // Four rows from one column on. Each is multiplied by its weight and its first number.

@@ -14,7 +14,6 @@ public sealed class ImageGallery
     private readonly Predictions _predictions;
     private readonly ImmutableArray<string> _classes;
     private readonly double _threshold;
-    private readonly List<RowGroup> _groups;
     private readonly Dictionary<int, Figure> _images = [];
 
     /// <param name="predictions">Binary or multiclass predictions. Other outcomes get no gallery.</param>
@@ -25,11 +24,10 @@ public sealed class ImageGallery
         _predictions = predictions;
         _classes = classes;
         _threshold = threshold;
-        _groups = predictions.Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? ChooseRows() : [];
     }
 
     /// <summary>The rows whose images the gallery needs.</summary>
-    public ImmutableArray<int> Rows => [.. _groups.SelectMany(group => group.Rows)];
+    public ImmutableArray<int> Rows => [.. RowGroups.SelectMany(group => group.Rows)];
 
     public bool IsEmpty => _images.Count == 0;
 
@@ -37,7 +35,11 @@ public sealed class ImageGallery
 
     /// <summary>The images by the title of their group.</summary>
     internal IEnumerable<IGrouping<string, Figure>> Groups =>
-        from item in _groups from row in item.Rows where _images.ContainsKey(row) group _images[row] by item.Title;
+        from item in RowGroups from row in item.Rows where _images.ContainsKey(row) group _images[row] by item.Title;
+
+    // Most jobs have no images, and need no rows.
+    private List<RowGroup> RowGroups =>
+        field ??= _predictions.Truth.Kind is OutcomeKind.Binary or OutcomeKind.Class ? ChooseRows() : [];
 
     /// <summary>Adds the image of one of <see cref="Rows"/>, unless browsers cannot show its format.</summary>
     public void Add(int row, string name, byte[] image)

@@ -3,7 +3,6 @@
 //  Source:   Agresti, "Categorical Data Analysis", 2013, ch. 8.1.
 
 using System.Collections.Immutable;
-using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Statistics.Fits;
 using FedActors.Statistics.FormulaFits;
@@ -110,8 +109,7 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
             // Near separation, 1 - p would lose the probability of the other classes.
             var complement = probabilities[k] < 0.5 ? 1 - probabilities[k] : SumOtherProbabilities(probabilities, k);
             var destination = gradient.AsSpan((k - 1) * Columns, Columns);
-            TensorPrimitives.MultiplyAdd(
-                inputs, weight * (k == trueClass ? -complement : probabilities[k]), destination, destination);
+            ShortVector.AddMultiple(inputs, weight * (k == trueClass ? -complement : probabilities[k]), destination);
             if (hessian.Length == Parameters)
                 OuterProducts.Add(
                     inputs, weight * probabilities[k] * complement, hessian.AsSpan((k - 1) * Columns, Columns));
@@ -149,13 +147,11 @@ public sealed record MultinomialLikelihood(int Columns, InterceptKind Intercept,
         {
             var destination =
                 hessian.AsSpan(PackedSymmetricMatrix.RowStart(Parameters, (classIndex - 1) * Columns + i));
-            TensorPrimitives.MultiplyAdd(
-                inputs[i..], factor * complement * inputs[i], destination[..(Columns - i)], destination);
+            ShortVector.AddMultiple(inputs[i..], factor * complement * inputs[i], destination);
             destination = destination[(Columns - i)..];
             for (var later = classIndex + 1; later < probabilities.Length; later++)
             {
-                TensorPrimitives.MultiplyAdd(
-                    inputs, -factor * probabilities[later] * inputs[i], destination[..Columns], destination);
+                ShortVector.AddMultiple(inputs, -factor * probabilities[later] * inputs[i], destination);
                 destination = destination[Columns..];
             }
         }

@@ -137,7 +137,7 @@ internal sealed class OrdinalSpec(Formula formula) : CategoricalSpec(formula, is
 
             double AddPart(RowLoss part, double[] derivatives)
             {
-                TensorPrimitives.MultiplyAdd(derivatives, weight * part.Gradient, gradient, gradient);
+                ShortVector.AddMultiple(derivatives, weight * part.Gradient, gradient);
                 OuterProducts.Add(derivatives, weight * part.Curvature, hessian);
                 return weight * part.Loss;
             }

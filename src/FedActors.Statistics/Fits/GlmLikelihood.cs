@@ -1,4 +1,3 @@
-using System.Numerics.Tensors;
 using FedActors.Core.Numerics;
 using FedActors.Tables.Patients;
 
@@ -113,7 +112,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
     protected override double AddRow(PatientTable rows, int row, double[] point, double[] gradient, double[] hessian)
     {
         var (loss, residual, curvature) = Evaluate(rows, row, point);
-        TensorPrimitives.FusedMultiplyAdd(rows.Row(row), residual, gradient, gradient);
+        ShortVector.AddFusedMultiple(rows.Row(row), residual, gradient);
         OuterProducts.Add(rows.Row(row), curvature, hessian);
         return loss;
     }
@@ -125,7 +124,7 @@ public record GlmLikelihood(Distribution Distribution, int Columns, InterceptKin
         for (var i = 0; i < curvatures.Length; i++)
         {
             var rowLoss = Evaluate(rows, first + i, point);
-            TensorPrimitives.FusedMultiplyAdd(rows.Row(first + i), rowLoss.Gradient, gradient, gradient);
+            ShortVector.AddFusedMultiple(rows.Row(first + i), rowLoss.Gradient, gradient);
             curvatures[i] = rowLoss.Curvature;
             loss += rowLoss.Loss;
         }

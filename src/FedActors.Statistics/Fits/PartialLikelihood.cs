@@ -84,7 +84,7 @@ internal sealed class PartialLikelihood(PatientTable patients, bool isBreslow) :
     private void AddDerivatives(Stratum stratum, Span<double> gradient, Span<double> hessian)
     {
         for (var i = 0; i < stratum.Residuals.Length; i++)
-            TensorPrimitives.MultiplyAdd(stratum.GetRow(i), stratum.Residuals[i], gradient, gradient);
+            ShortVector.AddMultiple(stratum.GetRow(i), stratum.Residuals[i], gradient);
         if (!hessian.IsEmpty)
             TensorPrimitives.Add(hessian, SumCovariances(stratum, hessian.Length), hessian);
     }

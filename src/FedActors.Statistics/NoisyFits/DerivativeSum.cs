@@ -109,9 +109,8 @@ internal sealed class DerivativeSum
         for (var i = 0; i < direction.Length; i++)
         {
             var scaled = factor * direction[i];
-            var offDiagonal = OffDiagonal * scaled;
-            for (var j = 0; j < i; j++)
-                triangle[index++] += offDiagonal * direction[j];
+            ShortVector.AddMultiple(direction[..i], OffDiagonal * scaled, triangle[index..]);
+            index += i;
             triangle[index++] += scaled * direction[i];
         }
     }
@@ -122,8 +121,7 @@ internal sealed class DerivativeSum
         var drift = row.Variances[interval] / limits.Drift;
         cell[0] += row.Variances[interval] / limits.Weight;
         cell[1] += row.Residuals[interval] / limits.Residual;
-        for (var k = 1; k < direction.Length; k++)
-            cell[k + 1] += drift * direction[k];
+        ShortVector.AddMultiple(direction[1..], drift, cell[2..]);
     }
 
     private NoisyMatrix ReadTriangle(double[] triangle, double noise, double limit)
@@ -157,7 +155,7 @@ internal sealed class DerivativeSum
         for (var k = 0; k < row.PropensityDirection.Length; k++)
         {
             var cross = vector.Slice(_cross + k * _size, _size);
-            TensorPrimitives.MultiplyAdd(row.ByPropensity, row.PropensityDirection[k] / _limits.Cross, cross, cross);
+            ShortVector.AddMultiple(row.ByPropensity, row.PropensityDirection[k] / _limits.Cross, cross);
         }
     }
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Numerics.Tensors;
+using FedActors.Core.Numerics;
 using FedActors.Tables.PrivateQueries;
 
 namespace FedActors.Statistics.NoisyFits;
@@ -44,7 +44,7 @@ internal sealed class LinearPredictor
         {
             var standardised = _scales[k].Standardise(row.Terms[_columns[k]]);
             predictor += _slopes[k] * standardised;
-            TensorPrimitives.MultiplyAdd(_axes.AsSpan(k * Size, Size), standardised, direction, direction);
+            ShortVector.AddMultiple(_axes.AsSpan(k * Size, Size), standardised, direction);
         }
         return predictor;
     }

@@ -95,7 +95,7 @@ internal sealed class ScoreFunction
             else
                 TensorPrimitives.Subtract(
                     direction, _centres.AsSpan((result.FirstCell + k) * Size, Size), result.GetDirection(k));
-            TensorPrimitives.MultiplyAdd(result.GetDirection(k), result.Residuals[k], result.Score, result.Score);
+            ShortVector.AddMultiple(result.GetDirection(k), result.Residuals[k], result.Score);
         }
         if (_weighting is not null)
             Correct(result, propensity, row.Weight);
@@ -108,7 +108,7 @@ internal sealed class ScoreFunction
         for (var k = 0; k < row.PropensityDirection.Length; k++)
         {
             var factor = Subnormals.Flush(weight * row.PropensityDirection[k]);
-            TensorPrimitives.MultiplyAdd(_correction.AsSpan(k * Size, Size), factor, correction, correction);
+            ShortVector.AddMultiple(_correction.AsSpan(k * Size, Size), factor, correction);
         }
         for (var k = 0; k < Size; k++)
         {

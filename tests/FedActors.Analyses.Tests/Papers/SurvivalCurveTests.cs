@@ -42,6 +42,25 @@ public sealed class SurvivalCurveTests
         Assert.That(found, Is.EqualTo(ofR).Within(1e-6).Percent);
     }
 
+    [TestCase(1)]
+    [TestCase(0.5)]
+    public async Task Times_on_the_grid_need_one_sum_for_any_number_of_patients(double step)
+    {
+        var dictionary = FormattableString.Invariant(
+            $"dictionary {{ days {{ type = number, minimum = 0, maximum = 4000, step = {step} }}, died.type = boolean }}");
+
+        foreach (var patients in (int[])[600, 6000])
+        {
+            var result = await Paper.RunAsync($"{Curve}, times = [300], minimum-count = 1, {dictionary}",
+                FormattableString.Invariant($"SELECT range % 3 AS hospital, (range + 1) * {step} % 3000 AS days, ")
+                + $"range % 1200 < 900 AS died FROM range({patients})");
+
+            Assert.That(result.Steps.Single(one => one.Name == "curves").Rounds, Is.EqualTo(1));
+            if (patients == 600 && step == 1)
+                Assert.That(SurvivalPoint.Survival.Read(result, "all").Single().Share, Is.EqualTo(0.5).Within(1e-12));
+        }
+    }
+
     [Test]
     public async Task The_incidence_of_a_cause_has_the_error_of_R()
     {

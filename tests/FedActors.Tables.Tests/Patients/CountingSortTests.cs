@@ -11,6 +11,12 @@ public sealed class CountingSortTests
             CountingSort.OrderOf(groupOf, 10)
                 .SequenceEqual(Enumerable.Range(0, groupOf.Length).OrderBy(i => groupOf[i])));
 
+    [Test]
+    public void Numbers_are_sorted_and_equal_ones_keep_their_order() =>
+        Gen.OneOf(Gen.Double[-1e300, 1e300], Gen.Int[-3, 3].Select(whole => whole / 2.0), Gen.Const(-0.0))
+            .Array[0, 100].Sample(numbers => CountingSort.OrderOf(numbers)
+                .SequenceEqual(Enumerable.Range(0, numbers.Length).OrderBy(i => numbers[i])));
+
     // The rows of one patient share the upper half of their hashes.
     [Test]
     public void Hashes_are_sorted_even_if_they_are_not_spread_evenly() =>
