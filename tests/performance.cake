@@ -14,6 +14,15 @@ Task("Benchmarks").Does(() =>
     PublishPackaged("tests/FedActors.Benchmarks", "linux-x64", benchmarks);
 });
 
+// Times each analysis, command and interface at two sizes, against R on the pooled table. It takes about 15 minutes, and
+// needs Debian's python3-pandas, r-cran-lme4, r-cran-mice and r-cran-processx. --cases=cox,python runs only some.
+Task("Breadth").IsDependentOn("Benchmarks").Does(() =>
+{
+    var seed = HasArgument("seed") ? $"--seed {Argument<int>("seed")}" : "";
+    if (StartProcess("/usr/bin/python3", $"-B tests/breadth/measure.py {seed} {Argument("cases", "").Replace(',', ' ')}") != 0)
+        throw new CakeException("A measurement has failed.");
+});
+
 Task("Performance").IsDependentOn("Benchmarks").Does(() =>
 {
     if (!HasArgument("keep"))

@@ -15,7 +15,9 @@ internal static class BenchmarkCommands
     public const string Program = "dotnet run -c Release --project tests/FedActors.Benchmarks --";
 
     public static IReadOnlyList<Benchmark> All { get; } =
-        [Feed(), Network(), Notebook(), Read(), Regression(), Round(), Simulation(), Training(), SecureSum()];
+    [
+        Feed(), Library(), Network(), Notebook(), Read(), Regression(), Round(), Simulation(), Training(), SecureSum(),
+    ];
 
     /// <returns>The exit code.</returns>
     public static Task<int> RunAsync(Terminal terminal, IEnumerable<Benchmark> benchmarks, IReadOnlyList<string> args)
@@ -34,6 +36,16 @@ internal static class BenchmarkCommands
             "feed", "Measures how fast a node decodes and feeds images. FEDACTORS_PYTHON must have PyTorch.",
             "--batches 30", [batches],
             async (parsed, cancellationToken) => await FeedBench.RunAsync(parsed.GetValue(batches), cancellationToken));
+    }
+
+    private static Benchmark Library()
+    {
+        var rows = Count("--rows", "N", "Number of patients.", 1_000_000, 1000, 100_000_000);
+        var seed = WithDefault("--seed", "S", "Seed of the generated patients.", 1L);
+        return new Benchmark(
+            "library", "Measures two simulated trainings on the same rows in C#.", "--rows 1000000", [rows, seed],
+            async (parsed, cancellationToken) =>
+                await LibraryBench.RunAsync(parsed.GetValue(rows), parsed.GetValue(seed), cancellationToken));
     }
 
     private static Benchmark Simulation()
