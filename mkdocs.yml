@@ -19,28 +19,47 @@ nav:
   - Start:
       - start/install.md
       - start/quick-start.md
-      - start/tumour-images.md
+  - Researchers:
+      - start/private-paper.md
       - start/study.md
-      - start/cluster.md
-  - Research:
+      - research/studies.md
+      - research/python-and-r.md
       - research/data.md
       - research/profiles.md
-      - research/statistics.md
-      - research/private-statistics.md
-      - research/private-survival.md
-      - research/training.md
-      - research/accuracy.md
-      - research/pytorch.md
-      - research/scripts.md
-      - research/external-validation.md
+      - Statistics:
+          - research/statistics.md
+          - research/private-statistics.md
+          - research/private-survival.md
+      - Models:
+          - start/tumour-images.md
+          - research/training.md
+          - research/pytorch.md
+          - research/scripts.md
+          - research/evaluation.md
+          - research/external-validation.md
+          - research/accuracy.md
       - research/results.md
-      - research/python-and-r.md
-      - research/studies.md
-      - research/rehearsal.md
-      - research/from-flower.md
       - research/csharp.md
+  - Data officers:
+      - govern/approval.md
+      - govern/policy.md
+      - govern/consoles.md
+      - govern/regulation.md
+  - Operators:
+      - deploy/setup.md
+      - deploy/datasets.md
+      - deploy/containers.md
+      - deploy/network.md
+      - deploy/membership.md
+      - deploy/monitoring.md
+      - deploy/backup.md
+      - deploy/update.md
+      - deploy/troubleshooting.md
+      - start/cluster.md
+      - deploy/high-availability.md
   - Samples:
       - samples/README.md
+      - samples/private-paper.md
       - samples/cancer-prognosis.md
       - samples/breast-tumour.md
       - samples/skin-lesions.md
@@ -49,24 +68,9 @@ nav:
       - samples/own-trainer.md
       - samples/stroke.md
       - samples/stroke-trial.md
+      - samples/queries.md
       - samples/notebook.md
       - samples/csharp.md
-  - Govern:
-      - govern/approval.md
-      - govern/policy.md
-      - govern/consoles.md
-      - govern/regulation.md
-  - Deploy:
-      - deploy/setup.md
-      - deploy/datasets.md
-      - deploy/containers.md
-      - deploy/high-availability.md
-      - deploy/network.md
-      - deploy/membership.md
-      - deploy/monitoring.md
-      - deploy/backup.md
-      - deploy/update.md
-      - deploy/troubleshooting.md
   - Concepts:
       - concepts/architecture.md
       - concepts/secure-aggregation.md

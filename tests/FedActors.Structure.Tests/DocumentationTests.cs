@@ -29,6 +29,18 @@ public sealed partial class DocumentationTests
         Assert.That(lines.Sum(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length), Is.AtMost(900));
     }
 
+    // PrivatePaperTests runs the sample.
+    [Test]
+    public void The_tutorial_on_the_private_paper_quotes_its_sample()
+    {
+        var page = File.ReadAllText(Path.Combine(Root(), "docs", "start", "private-paper.md"));
+        var sample = File.ReadAllText(Path.Combine(Root(), "samples", "private-paper", "paper.py"));
+        var blocks = page.Split("```python").Skip(1).Select(rest => rest.Split("```")[0]).ToList();
+
+        Assert.That(blocks, Is.Not.Empty);
+        Assert.That(blocks.Where(block => !sample.Contains(block, StringComparison.Ordinal)), Is.Empty);
+    }
+
     private static IEnumerable<string> FindPages(string folder)
     {
         // A Python environment holds the pages of other projects.

@@ -10,7 +10,7 @@ using FedActors.Tables.Patients;
 namespace FedActors.Analyses.Tests.Papers;
 
 /// <summary>Validations with noise against the exact ones, on the tables of cohorts.R. The Cake target <c>Coverage</c>
-/// draws 200 samples of each, and gives the figures of docs/research/results.md.</summary>
+/// draws 200 samples of each, and gives the figures of docs/research/evaluation.md.</summary>
 [Category(Needs.Programs)]
 public sealed class ValidationCoverageTests
 {

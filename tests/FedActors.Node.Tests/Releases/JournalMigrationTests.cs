@@ -169,7 +169,7 @@ public sealed class JournalMigrationTests
         Assert.That(server.Scalar("hub", ReadFormat), Is.EqualTo(12));
         using (var leader = PostgresDatabase.Open(server.Plan("hub")).Claim().Database.Connect())
             leader.Execute("DELETE FROM journal");
-        var guide = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "deploy", "backup.md"));
+        var guide = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "deploy", "update.md"));
         server.Execute("hub", Regex.Match(guide, "```sql(.*?)```", RegexOptions.Singleline).Groups[1].Value);
         Assert.That(server.Scalar("hub", ReadFormat), Is.EqualTo(11));
         Assert.That(server.Scalar("hub", CountEvents), Is.EqualTo(events));
