@@ -24,7 +24,7 @@ public sealed partial class LibraryPackageTests : IDisposable
         Assert.That(sample.Split('\n'), Has.Exactly(4).Match("4( of |/)5 hospitals"), "three dropouts and a crash");
         Assert.That(sample, Does.Match(@"training round 1 of \d+").And.Contain("Probability of malignancy"));
 
-        var readme = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "README.md"));
+        var readme = await File.ReadAllTextAsync(Path.Combine(Checkout.Root, "samples", "csharp", "README.md"));
         var example = CSharpBlock().Match(readme).Groups[1].Value;
         Assert.That(await RunProgramAsync(example), Does.Match(@"Risk at 85: 0\.[3-8]"));
 

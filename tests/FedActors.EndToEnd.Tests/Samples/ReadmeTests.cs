@@ -65,10 +65,10 @@ public sealed class ReadmeTests
 
     [Test]
     [Category(Needs.Programs)]
-    public void The_python_example_of_the_front_page_runs_as_written_and_gives_the_odds_ratios_of_R()
+    public void The_python_example_of_the_install_page_runs_as_written_and_gives_the_odds_ratios_of_R()
     {
         Needs.RequireProgram(Needs.TorchPython, "the environment of tests/environment.yml");
-        var blocks = File.ReadAllText(Path.Combine(Checkout.Root, "README.md")).Split("```");
+        var blocks = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "start", "install.md")).Split("```");
         var install = blocks.Single(block => block.StartsWith("sh\npip install", StringComparison.Ordinal));
         var example = blocks.Single(block => block.StartsWith("python\n", StringComparison.Ordinal));
         var folder = Directory.CreateTempSubdirectory("fedactors-e2e-").FullName;
