@@ -57,6 +57,9 @@ nav:
       - deploy/troubleshooting.md
       - start/cluster.md
       - deploy/high-availability.md
+  - Contributors:
+      - contributing.md
+      - concepts/architecture.md
   - Samples:
       - samples/README.md
       - samples/private-paper.md
@@ -72,11 +75,11 @@ nav:
       - samples/notebook.md
       - samples/csharp.md
   - Concepts:
-      - concepts/architecture.md
       - concepts/secure-aggregation.md
       - concepts/differential-privacy.md
       - concepts/disclosure-control.md
       - concepts/threat-model.md
+      - security.md
       - concepts/limits.md
       - concepts/glossary.md
   - Reference:
@@ -92,3 +95,4 @@ nav:
       - reference/trainer-protocol.md
       - reference/formats.md
       - reference/benchmarks.md
+      - changelog.md

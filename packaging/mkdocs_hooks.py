@@ -1,8 +1,8 @@
 """Lets MkDocs build the site from pages that are written for GitHub.
 
-The samples' READMEs and the commented settings files live outside docs/, so this module adds them to the site, where
-search can find them. A link to any other file outside docs/ leads to that file below FEDACTORS_SOURCE_URL, or into the
-checkout if the variable is not set.
+The project's top pages, the samples' READMEs and the commented settings files live outside docs/, so this module adds
+them to the site, where search can find them. A link to any other file outside docs/ leads to that file below
+FEDACTORS_SOURCE_URL, or into the checkout if the variable is not set.
 """
 
 import os
@@ -30,6 +30,7 @@ SAMPLES = [path.relative_to(ROOT).as_posix() for path in (ROOT / "samples").glob
 
 # The page of the site for each file outside docs/.
 ADDED_PAGES = {
+    **{name: name.lower() for name in ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")},
     "samples/README.md": "samples/README.md",
     **{sample: f"{posixpath.dirname(sample)}.md" for sample in SAMPLES},
     **{f"hocon/{name}.conf": f"reference/settings/{name}.md" for name in SETTINGS_TITLES},
