@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -13,15 +13,24 @@ from ._extras import optional_imports
 if TYPE_CHECKING:
     import pandas as pd
 
+_MAX_CELLS_READ_WHOLE = 200_000  # see DataFrame.cs
 _NUMBERS = ("boolean", "integer", "floating", "mixed-integer-float", "decimal")
 _DURATIONS = ("timedelta", "timedelta64")
 
 
-def encode(frame: pd.DataFrame) -> dict[str, Any]:
+def encode(frame: pd.DataFrame, choose: Callable[[list[str]], Sequence[str]] | None = None) -> dict[str, Any]:
     """Returns the frame for a request. ``frame.attrs["labels"]`` and ``["units"]`` give words for its columns.
-    ``["variable_value_labels"]`` and ``["missing_ranges"]`` say what their codes mean, as pyreadstat writes it."""
+    ``["variable_value_labels"]`` and ``["missing_ranges"]`` say what their codes mean, as pyreadstat writes it.
+
+    :param choose: Receives the names of a large frame's columns, and returns those to read. Default: all of them.
+    """
     frame = normalize(frame)
-    return {"columns": [_encode_column(name, column, frame.attrs) for name, column in frame.items()]}
+    names = [str(name) for name in frame.columns]
+    chosen = set(names if choose is None or frame.size <= _MAX_CELLS_READ_WHOLE else choose(names))
+    return {
+        "columns": [_encode_column(name, column, frame.attrs) for name, column in frame.items() if str(name) in chosen],
+        "unread": [name for name in names if name not in chosen],
+    }
 
 
 def assign_roles(frame: pd.DataFrame, hospital: str | None, patient: str | None) -> pd.DataFrame:
@@ -118,7 +127,8 @@ def _encode_cells(column: pd.Series) -> dict[str, Any]:
         cells[column.notna().to_numpy()] = known.to_numpy(dtype=float)
         return {"cells": _pack(cells)}
     if not isinstance(column.dtype, pd.CategoricalDtype):
-        column = column.astype(object).map(str, na_action="ignore").astype("category")
+        texts = column if kind == "string" else column.astype(object).map(str, na_action="ignore")
+        column = texts.astype("category")
     codes = column.cat.codes.to_numpy()
     return {
         "cells": _pack(np.where(codes < 0, np.nan, codes)),

@@ -257,8 +257,8 @@ class Simulation(Analyses):
     """Simulated hospitals that hold the rows of a DataFrame. ``fa.simulation`` creates it."""
 
     def __init__(self, frame: pd.DataFrame, hospital: str, patient: str | None, shared: Mapping[str, Any]) -> None:
-        self._frame = _frames.normalize(frame)
-        _frames.assign_roles(self._frame, hospital, patient)
+        _frames.assign_roles(frame, hospital, patient)
+        self._frame = frame  # no copy, so that each call sees the frame as it is then
         self._hospital = hospital
         self._patient = patient
         self._shared = shared
@@ -275,13 +275,19 @@ class Simulation(Analyses):
 
     def _run(self, job: Any) -> Result:
         frame = _frames.assign_roles(self._frame, self._hospital, self._patient)
-        request = {"job": job, "frame": _frames.encode(frame), **self._shared}
+        request = {"job": job, **self._shared}
+
+        def choose(names: list[str]) -> list[str]:
+            return list(call("notebook", "columns", request={**request, "columns": names})["columns"])
+
+        request["frame"] = _frames.encode(frame, choose)
         if isinstance(job, Mapping):
             _warn_of_alphabet(job, frame)
         return Result(call("notebook", "run", request=request), job, self.run, frame, self._shared)
 
     def __repr__(self) -> str:
-        return f"<Simulation of {len(self._frame)} rows at {self._frame[self._hospital].nunique()} hospitals>"
+        frame = _frames.normalize(self._frame)
+        return f"<Simulation of {len(frame)} rows at {frame[self._hospital].nunique()} hospitals>"
 
 
 class Study(Analyses):

@@ -1,10 +1,17 @@
 # Translates between data frames and the program.
 
+max_cells_read_whole <- 200000 # see DataFrame.cs
+
 # A column of lists, or a matrix with several columns, is left out.
-encode_frame <- function(data) {
+# choose: receives the names of a large frame's columns, and returns those to read.
+encode_frame <- function(data, choose = identity) {
   require_frame(data)
   is_plain <- vapply(data, function(column) NCOL(column) == 1 && (is.atomic(column) || inherits(column, "POSIXlt")), NA)
-  list(columns = unname(Map(encode_column, names(data)[is_plain], as.list(data)[is_plain])))
+  plain <- names(data)[is_plain]
+  is_large <- as.double(nrow(data)) * length(plain) > max_cells_read_whole
+  is_read <- if (is_large) plain %in% choose(plain) else rep(TRUE, length(plain))
+  columns <- Map(encode_column, plain[is_read], as.list(data)[is_plain][is_read])
+  list(columns = unname(columns), unread = as.list(plain[!is_read]))
 }
 
 encode_column <- function(name, column) {

@@ -6,7 +6,11 @@ fa_run <- function(job, study) {
   if (inherits(study, "fa_study")) return(make_result(ask_study(study, "run", job = job), job, study))
   if (!inherits(study, "fa_simulation")) refuse("study must come from fa_simulation(), fa_study() or fa_propose().")
   if (is.list(job)) warn_of_alphabet(simplify(job), study$data)
-  request <- c(list(job = job, frame = encode_frame(study$data)), study$shared)
+  request <- c(list(job = job), study$shared)
+  choose <- function(names) {
+    unlist(call_program(c("notebook", "columns"), c(request, list(columns = as.list(names))))$columns)
+  }
+  request$frame <- encode_frame(study$data, choose)
   make_result(call_program(c("notebook", "run"), request), job, study)
 }
 

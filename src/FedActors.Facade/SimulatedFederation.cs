@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Data;
 using FedActors.Analyses;
+using FedActors.Client.JobFiles;
 using FedActors.Core.Steps;
 using FedActors.Datasets.Queries;
 using FedActors.Protocol.Identity;
@@ -105,12 +106,13 @@ public sealed record SimulatedFederation
         var file = (source.Has("name") ? source : source.Rename(DefaultJobName)).Open(study: null, Analyses);
         if (file.HasQuery)
             observer.Note("Your rows replace job.data.query, so any WHERE in it has no effect.");
+        var frame = _patients.Narrow(columns => MentionedColumns.Choose(file, columns));
         // The privacy ledgers are written beside the output folder, and must be deleted with it.
         using var scratch = new TemporaryFolder();
         var folder = Path.Combine(scratch.Path, "out");
         var options = new SimulationOptions(source.Path, DataDirectory: null, folder, Overrides: [], Fresh: true)
         {
-            Frame = _patients with { HasOneRowPerPatient = HasOneRowPerPatient },
+            Frame = frame with { HasOneRowPerPatient = HasOneRowPerPatient },
             Catalog = Analyses,
             Outages = Outages,
             Compares = Compares,

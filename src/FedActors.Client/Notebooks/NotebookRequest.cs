@@ -33,6 +33,9 @@ public sealed record NotebookRequest
     /// <summary>The patients of a simulation or a prediction.</summary>
     public DataFrame? Frame { get; init; }
 
+    /// <summary>For <c>columns</c>: the names of a data frame's columns.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
     /// <inheritdoc cref="DataFrame.Folder"/>
     public string? Files { get; init; }
 
@@ -98,6 +101,11 @@ public sealed record NotebookRequest
             return job.Set(JobFile.DraftKey, HoconWriter.FormatValue(entries));
         return job.Set(DictionaryFile.Key, HoconWriter.FormatValue(DictionaryFile.Describe(ReadDictionary().Entries)));
     }
+
+    /// <summary>Those of the <see cref="Columns"/> that a simulation of the job needs.</summary>
+    /// <exception cref="FaultException">The job has faults.</exception>
+    public ImmutableArray<string> ChooseColumns() =>
+        MentionedColumns.Choose(ReadJob().Rename(ContentBasedName.None).Open(ReadDefinitions()), Columns);
 
     /// <summary>A study that has only the variables and populations of this request.</summary>
     /// <exception cref="FaultException">A definition has faults.</exception>

@@ -210,6 +210,10 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
                 "Save the file in UTF-8. In Excel, choose CSV UTF-8, or use the workbook itself. If you know that all "
                     + "of it is in Latin-1 or UTF-16, you can instead write: read_csv('FILE', encoding = 'latin-1'), "
                     + "or encoding = 'utf-16'.");
+        if (LineSizePattern().Match(message) is { Success: true, Groups: [_, var limit] })
+            return context.Refuse($"Line {line} of {_name} is longer than the limit of {limit} bytes.",
+                "Shorten its longest cell, or export the table without that column. To read a longer line, write "
+                    + "read_csv('FILE', max_line_size = BYTES), with a number above its length.");
         if (_hasMixedLineEnds || message.Contains(InvalidState, StringComparison.Ordinal))
             return context.Refuse($"{_name} {MixedLineEnds}", "Save it with one kind, such as LF.");
         if (message.Contains(OpenQuote, StringComparison.Ordinal))
@@ -248,6 +252,9 @@ internal sealed partial class CsvFile(QueryContext context, string path, ReaderO
 
     [GeneratedRegex(@"Error on Line: (\d+)")]
     private static partial Regex LinePattern();
+
+    [GeneratedRegex(@"Maximum line size of (\d+) bytes exceeded")]
+    private static partial Regex LineSizePattern();
 
     [GeneratedRegex(@"(?i)not (utf-8|latin-1|utf-16)")]
     private static partial Regex EncodingPattern();

@@ -17,13 +17,35 @@ namespace FedActors.Datasets.Queries;
 /// <param name="Columns">All have the same number of rows.</param>
 public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
 {
+    /// <summary>A frame with at most this many cells is read whole, so its rows are also checked for exact copies. The
+    /// packages for Python and R have the same number.</summary>
+    public const int MaxCellsReadWhole = 200_000;
+
     private const string Where = "the data frame";
+
+    /// <inheritdoc cref="Table.UnreadColumns"/>
+    public ImmutableArray<string> Unread { get; init; } = [];
 
     /// <summary>The folder in which a column of files names its paths; null for the current one.</summary>
     public string? Folder { get; init; }
 
     /// <inheritdoc cref="PatientSource.HasOneRowPerPatient"/>
     public bool HasOneRowPerPatient { get; init; }
+
+    /// <summary>The frame with only the chosen columns, unless it is small.</summary>
+    /// <param name="choose">Receives the names of all columns.</param>
+    public DataFrame Narrow(Func<ImmutableArray<string>, ImmutableArray<string>> choose)
+    {
+        if (Columns.Sum(column => (long)column.Cells.Length) / sizeof(double) <= MaxCellsReadWhole)
+            return this;
+        ImmutableArray<string> names = [.. Columns.Select(column => column.Name)];
+        var chosen = choose(names).ToHashSet();
+        return this with
+        {
+            Columns = Columns.RemoveAll(column => !chosen.Contains(column.Name)),
+            Unread = names.RemoveAll(chosen.Contains),
+        };
+    }
 
     /// <summary>A source that presents these rows.</summary>
     public PatientSource ToSource() => new(Query: "", Where)
@@ -47,7 +69,7 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
         if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
             throw CreateFault(
                 InputFaults.WrongType, "The columns differ in length.", "Provide one cell for each row.");
-        return new Table([.. Columns.Select(ToColumn)], first.Cells.Length / sizeof(double));
+        return new Table([.. Columns.Select(ToColumn)], first.Cells.Length / sizeof(double)) { UnreadColumns = Unread };
     }
 
     /// <summary>A drafted dictionary, with the order of the frame's categories, and with its labels and units.

@@ -111,6 +111,8 @@ internal static partial class QueryFaults
                 "A value does not fit the type that the query needs. 'fedactors data describe FILE' shows the values "
                 + "of each column, and how to convert them.",
             _ when has("Malformed JSON in file") => "Correct the file at this position, or export it again.",
+            _ when has("maximum_object_size") =>
+                "Write read_json('FILE', maximum_object_size = BYTES), with a number above the longest record's size.",
             _ when has("file system operations are disabled", "Permission Error") =>
                 "A query can read only the files that it names in FROM or in read_csv, in single quotes. "
                 + "It cannot write files or access the network.",

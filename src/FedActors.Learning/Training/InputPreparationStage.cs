@@ -3,10 +3,12 @@ using System.Runtime.CompilerServices;
 using FedActors.Core.Steps;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Studies;
+using FedActors.Statistics.Fits;
 using FedActors.Tables.Checks;
 using FedActors.Tables.Designs;
 using FedActors.Tables.Formulas;
 using FedActors.Tables.Groups;
+using FedActors.Tables.Inputs;
 using FedActors.Tables.Patients;
 
 namespace FedActors.Learning.Training;
@@ -14,8 +16,12 @@ namespace FedActors.Learning.Training;
 /// <summary>The first secure sums of a training without differential privacy. As in a regression, they count the
 /// patients, remove small groups from the formula, and check the data. Later stages get the completed job from
 /// <see cref="GetCompletedJob"/>.</summary>
-internal sealed class InputPreparationStage(TrainingPlan plan)
+/// <param name="patientsPerCoefficient">For the <see cref="EventsPerVariableRule"/>; null if it does not apply.</param>
+internal sealed class InputPreparationStage(TrainingPlan plan, int? patientsPerCoefficient = null)
 {
+    // Counts cannot tell whether all patients share a number such as 2020. A later sum leaves such an input out.
+    private const int MaxHiddenConstants = 10;
+
     private readonly ConditionalWeakTable<PreparedInputs, TrainingPlan> _completed = [];
 
     private ModelDesign RequestedDesign => plan.Model.Design;
@@ -36,10 +42,27 @@ internal sealed class InputPreparationStage(TrainingPlan plan)
             AdditionalColumns = plan.Model.IsScript
                 ? RequestedDesign.Target.Columns
                 : [.. RequestedDesign.ListColumns()],
+            Check = counts => CheckCoefficients(formula, counts),
         };
         var scaling = new FeatureScalingStage(plan, cohort, formula);
         return new CountedJob(cohort, checksData ? [new DataCheckStage(plan.Context, cohort), scaling] : [scaling]);
     });
+
+    // Ends a job that is clearly too wide at its first sum. The fit checks the exact number of coefficients again.
+    private void CheckCoefficients(Formula? formula, CohortCounts counts)
+    {
+        if (patientsPerCoefficient is not { } minimum || formula is null || plan.IsDecided)
+            return;
+        var target = RequestedDesign.Target;
+        var design = new Design(formula, hasOtherIntercept: target.Kind == OutcomeKind.Survival, counts.ListLevels);
+        var columns = design.Columns.Count(column => !column.Factors.Any(IsConstant));
+        var equations = target.Kind == OutcomeKind.Class ? target.Classes.Length - 1 : 1;
+        if ((double)(columns - MaxHiddenConstants) * equations * minimum > counts.Used)
+            EventsPerVariableRule.Check(columns * equations, counts.Used, minimum, "job.inputs");
+
+        bool IsConstant(DesignFactor factor) =>
+            RequestedDesign.FillsMissing && counts.Read(factor.Variable).Count(patients => patients > 0) < 2;
+    }
 
     // Returns the terms to check for small groups. Null for a script, which has no terms, and for a network, whose
     // inputs are fixed. The terms of an earlier model include its missing-value indicators.

@@ -80,7 +80,7 @@ public sealed class TrainKind : AnalysisKind<TrainSettings>
 
     private static IEnumerable<IAnalysis> ListExactParts(TrainingPlan plan, int patientsPerCoefficient)
     {
-        var inputs = new InputPreparationStage(plan);
+        var inputs = new InputPreparationStage(plan, plan.Algorithm.IsExact ? patientsPerCoefficient : null);
         yield return inputs.CreateAnalysis();
         // With its inputs and its target, the model of the result can be applied.
         yield return new PublicationStage(

@@ -18,10 +18,6 @@ namespace FedActors.Protocol.Studies;
 /// </summary>
 public sealed class ParsingBudget(ParsingLimit limit)
 {
-    private const string NeedsMemory = "Reading it takes too much memory.";
-    private const string NeedsTime = "Reading it takes too long.";
-    private const string IsDeep = "An expression has too many terms or nested levels, with those of its variables.";
-
     [ThreadStatic]
     private static ParsingBudget? _current;
 
@@ -31,6 +27,15 @@ public sealed class ParsingBudget(ParsingLimit limit)
 
     /// <summary>The share of the limit that this thread has spent since it created the budget.</summary>
     public double Spent => Math.Max(MeasureMemory(further: 0), MeasureTime());
+
+    private static ParsingLimit CurrentLimit => _current?.Limit ?? ParsingLimit.Default;
+
+    private static string NeedsMemory => Invariant($"Reading it takes more than {CurrentLimit.Bytes >> 20} MiB.");
+
+    private static string IsDeep => Invariant(
+        $"An expression has more than {ParsingLimit.Depth} terms or nested levels, with those of its variables.");
+
+    private ParsingLimit Limit => limit;
 
     /// <summary>Ends the reading if its budget or its stack is used up.</summary>
     public static void Check() => Reserve(bytes: 0);
@@ -44,11 +49,16 @@ public sealed class ParsingBudget(ParsingLimit limit)
         if (bytes > ParsingLimit.Default.Bytes || budget?.MeasureMemory(bytes) > 1)
             throw Refuse(NeedsMemory);
         if (budget?.MeasureTime() > 1)
-            throw Refuse(NeedsTime);
+            throw Refuse(Invariant($"Reading it takes more than {CurrentLimit.Time.TotalSeconds} seconds."));
     }
 
     /// <summary>Reserves a byte for each pair of items. Code may then compare all pairs without a check.</summary>
-    public static void ReserveList(double items) => Reserve(items * items);
+    public static void ReserveList(double items)
+    {
+        if (items > ParsingLimit.Items)
+            throw Refuse(Invariant($"A list, such as of levels or terms, has more than {ParsingLimit.Items:#,0} items."));
+        Reserve(items * items);
+    }
 
     /// <summary>As <see cref="ReserveList"/>, for each list in a document.</summary>
     public static void ReserveLists(JsonElement value)

@@ -9,6 +9,9 @@ public sealed record ParsingLimit(long Bytes, TimeSpan Time)
     /// <summary>The most levels of an expression with its variables. A sum has one for each term.</summary>
     public const int Depth = 600;
 
+    /// <summary>The most items of a list. With one more, a byte for each pair exceeds the default limit.</summary>
+    public const int Items = 23_170;
+
     /// <summary>The limit of all hospitals and clients. They add a <see cref="Clock"/>.</summary>
     public static ParsingLimit Default { get; } = new(512 << 20, TimeSpan.FromSeconds(5));
 

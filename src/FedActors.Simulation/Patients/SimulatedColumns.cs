@@ -58,11 +58,7 @@ internal sealed class SimulatedColumns
             RequireUsable(name, table);
         var dictionary = IsDrafted ? _overrides.Apply(Draft(table)) : new DataDictionary(job.Dictionary);
         _dictionary = dictionary.Expand(table.Columns.Select(column => column.Name));
-        _referencedColumns.UnionWith(file.WithFileInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
-        if (RequestedColumns.Formula is { } formula)
-            file.WithFileInFaults(() => Formula.Parse(formula, "formula", WithDictionary().Columns));
-        if (!_listsInputs)
-            _referencedColumns.UnionWith(ListAccessedColumns(file));
+        BindExpressions(file, table);
 
         var check = new DictionaryCheck(table, source);
         if (IsDrafted)
@@ -138,6 +134,27 @@ internal sealed class SimulatedColumns
         return draft;
     }
 
+    private void BindExpressions(JobFile file, Table table)
+    {
+        try
+        {
+            _referencedColumns.UnionWith(file.WithFileInFaults(() => RowFilter.Parse(WithDictionary()).Columns));
+            if (RequestedColumns.Formula is { } formula)
+                file.WithFileInFaults(() => Formula.Parse(formula, "formula", WithDictionary().Columns));
+            if (!_listsInputs)
+                _referencedColumns.UnionWith(ListAccessedColumns(file));
+        }
+        // A draft has no entry for an unusable column, so an expression would only call it undeclared.
+        catch (FaultException e)
+            when (e.Faults[0].Number.IsAnyOf(FormulaFaults.ExpressionRefused, JobFaults.ColumnNotDeclared))
+        {
+            var mentioned = MentionedColumns.ListWords(_job).Select(table.Find).OfType<Column>();
+            foreach (var column in mentioned.Where(column => !PatientRoles.IsRole(column.Name)))
+                RequireDrafted(column, table, e.Faults[0].Where);
+            throw;
+        }
+    }
+
     // The columns that the job lists, or that its derived variables, subgroups and formula read.
     private HashSet<string> ListReferencedColumns(JobFile file, JobContext job, Table table)
     {
@@ -200,17 +217,22 @@ internal sealed class SimulatedColumns
                 $"Make the query return it under another name too: {name} AS {name}_code."));
         if (table.Find(name) is not { } column)
         {
-            var columnNames = table.Columns.Select(item => item.Name).Where(text => !PatientRoles.IsRole(text))
-                .ToList();
+            var columnNames = table.Columns.Select(item => item.Name).Concat(table.UnreadColumns)
+                .Where(text => !PatientRoles.IsRole(text)).ToList();
             var hint = SpellingSuggestion.FindClosest(name, columnNames) is { } nearest
                 ? $"Did you mean '{nearest}'? "
                 : "";
             throw new FaultException(new Fault(DataFaults.UnknownColumn, $"The query returns no column '{name}'.",
                 _where, $"{hint}Correct {key}. The columns are: {string.Join(", ", columnNames)}."));
         }
-        if (IsInferred(name) && DictionaryDraft.ExplainUnusable(column, table.Rows) is { } reason)
+        RequireDrafted(column, table, key);
+    }
+
+    private void RequireDrafted(Column column, Table table, string where)
+    {
+        if (IsInferred(column.Name) && DictionaryDraft.ExplainUnusable(column, table.Rows) is { } reason)
             throw new FaultException(
-                new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{name}'.", key, reason));
+                new Fault(AnalysisFaults.InputUnusable, $"The job cannot use '{column.Name}'.", where, reason));
     }
 
     // The job says what its target is, so nothing about the target's type is guessed.

@@ -3,7 +3,7 @@ using FedActors.Protocol.Faults;
 namespace FedActors.Tables.Formulas;
 
 /// <summary>Errors in filters, formulas and predictions.</summary>
-internal static class FormulaFaults
+public static class FormulaFaults
 {
     /// <summary>A filter, formula or prediction cannot be parsed, or asks for more than the dictionary allows. A
     /// comparison must be between a declared column and either one of its values or a multiple of its <c>step</c>. As

@@ -121,13 +121,13 @@ internal sealed class TermReader(Binder binder, Syntax response)
     private List<BigInteger> ExpandPower(Syntax power)
     {
         var terms = Expand(power.Arguments[0]);
-        var isOrder = int.TryParse($"{power.Arguments[1]}", CultureInfo.InvariantCulture, out var order)
-            && order is >= 2 and <= MaxVariablesPerTerm;
+        var isOrder = int.TryParse($"{power.Arguments[1]}", CultureInfo.InvariantCulture, out var order) && order >= 2;
         if (terms.Count < 2 || !isOrder)
             throw binder.Source.Refuse(power.Token.At, "In a formula, ^ joins several terms, as in (a + b + c)^2.",
                 $"For a power, write I({power}).");
         var products = terms;
-        for (var k = 1; k < order; k++)
+        // A product of more terms than the sum has repeats an earlier one.
+        for (var k = 1; k < Math.Min(order, terms.Count); k++)
             products = DistinctWithinLimits(power, CrossTerms(terms, products));
         return products;
     }
@@ -143,12 +143,12 @@ internal sealed class TermReader(Binder binder, Syntax response)
         var terms = new List<BigInteger>();
         foreach (var term in all.Distinct())
         {
+            if (BigInteger.PopCount(term) > MaxVariablesPerTerm)
+                throw binder.Source.Refuse(syntax.Token.At,
+                    $"A term has at most {MaxVariablesPerTerm} variables.", "Use fewer interactions.");
             terms.Add(term);
             ParsingBudget.ReserveList(terms.Count);
         }
-        if (terms.Exists(term => BigInteger.PopCount(term) > MaxVariablesPerTerm))
-            throw binder.Source.Refuse(syntax.Token.At,
-                $"A term has at most {MaxVariablesPerTerm} variables.", "Use fewer interactions.");
         return terms;
     }
 

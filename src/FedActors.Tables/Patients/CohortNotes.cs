@@ -15,6 +15,9 @@ internal sealed class CohortNotes(Table table)
 
     private readonly List<string> _notes = [];
 
+    // Rows that look equal may differ in a column that was not read.
+    private bool HasWholeRows => table.UnreadColumns.IsEmpty;
+
     /// <summary>The notes about the table's files, and then those of the checks.</summary>
     public ImmutableArray<string> ToList() => [.. table.Notes, .. _notes];
 
@@ -33,7 +36,7 @@ internal sealed class CohortNotes(Table table)
     /// <param name="copies">The rows that equal another row of their hospital, in a table without ids.</param>
     public void CheckDuplicateRows(int copies)
     {
-        if (copies > table.Rows / 50 && copies > MinRepeats + 10 * EstimateChanceDuplicates())
+        if (HasWholeRows && copies > table.Rows / 50 && copies > MinRepeats + 10 * EstimateChanceDuplicates())
             _notes.Add(Invariant($"{copies:#,0} rows are exact copies of another row at the same hospital. ")
                 + "If these patients were exported twice, write: SELECT DISTINCT.");
     }
@@ -42,7 +45,7 @@ internal sealed class CohortNotes(Table table)
     public void CheckRecords(UInt128[] rowKeys, int[] patientOf)
     {
         var repeated = table.Rows - rowKeys.Zip(patientOf).Distinct().Count();
-        if (repeated > MinRepeats && repeated > table.Rows / 20)
+        if (HasWholeRows && repeated > MinRepeats && repeated > table.Rows / 20)
             _notes.Add(
                 Invariant(
                     $"{repeated:#,0} rows are exact copies of another row of the same patient. Such a patient counts ")

@@ -23,6 +23,9 @@ public sealed record Table(ImmutableArray<Column> Columns, int Rows)
     /// <summary>What the user should know about the query's files.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
+    /// <summary>The columns of a data frame that were not read, because the job does not use them.</summary>
+    public ImmutableArray<string> UnreadColumns { get; init; } = [];
+
     /// <summary>One entry for each column whose images or masks have been decoded.</summary>
     public ImmutableArray<ImageSummaries> Images { get; init; } = [];
 

@@ -39,7 +39,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         new("notebook", "Serves the packages for Python and R. See docs/research/python-and-r.md.")
     {
         CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateAdapt(), CreateDictionary(),
-        CreateMock(), CreateTerms(), CreateServe(),
+        CreateMock(), CreateTerms(), CreateColumns(), CreateServe(),
     };
 
     private CommandWithExample CreateServe()
@@ -179,6 +179,10 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
             return await new RemoteStudy(endpoint, Progress).DescribeAsync(terms, cancellationToken);
         });
     }
+
+    private CommandWithExample CreateColumns() => WithHandler(
+        CreateCommand("columns", "Lists the columns of a data frame that a job needs, so that no other is sent."),
+        (request, _, _) => Task.FromResult<object>(new { Columns = request.ChooseColumns() }));
 
     private CommandWithExample CreateMock()
     {
