@@ -62,7 +62,7 @@ public sealed class VerifiedStudy
                 "The hub sent a study without the signatures of all its versions.");
         ImmutableArray<SignedStudy> versions = [.. evidence.Earlier, reply.Signed];
         CheckVersions(versions, name, members);
-        if (!JsonElement.DeepEquals(RebuildDetails(reply, evidence).ToJson(), reply.ToJson()))
+        if (!JsonElement.DeepEquals(ListClaims(RebuildDetails(reply, evidence)), ListClaims(reply)))
             throw UnverifiedReply.CreateVerificationFault(
                 "The hub's description of the study does not match what was signed.");
 
@@ -134,6 +134,10 @@ public sealed class VerifiedStudy
         var hasOneBegun = Uses.Any(use => use.Begun.Contains(job.Terms.FullName));
         return hasOneBegun || hospitals.Except(denials.Select(entry => entry.Hospital)).Any();
     }
+
+    // A rebuilt description takes the jobs and the evidence from the reply itself, so they need no comparison.
+    private static JsonElement ListClaims(StudyDetails details) =>
+        (details with { Jobs = [], Evidence = null }).ToJson();
 
     private static StudyDetails RebuildDetails(StudyDetails reply, StudyEvidence evidence)
     {

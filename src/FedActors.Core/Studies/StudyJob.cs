@@ -18,6 +18,7 @@ namespace FedActors.Core.Studies;
 public sealed record StudyJob
 {
     private readonly StrongBox<PrivacyTerms> _terms = new();                    // all copies of this record share it
+    private readonly StrongBox<JobOutline> _outline = new();
 
     /// <param name="cost">As <see cref="Cost"/>.</param>
     public StudyJob(AnalysisRun run, PrivacyBudget cost)
@@ -25,12 +26,11 @@ public sealed record StudyJob
         OpenRun = () => run;
         Cost = cost;
         Hash = run.Hash;
-        ShortName = run.Context.ShortName;
+        SignedTerms = run.Context.Terms;
+        CommonSettings = run.Context.Settings with { Dictionary = [], Own = default };
+        LimitsWithoutNoise = run.Limits with { Noise = [] };
+        Length = run.Compiled.Length;
         HasNoise = run.Context.HasNoise;
-        MinimumCount = run.Context.MinimumCount;
-        CanHoldRows = run.Limits.CanHoldRows;
-        RunsScript = run.Limits.RunsScript;
-        Custom = run.Limits.Custom;
         RevisionFault = run.CheckRevision();
         if (Custom is null && run.Limits.Revision > run.Context.Settings.Revision)
             NewerRevision = run.Limits.Revision;
@@ -49,21 +49,33 @@ public sealed record StudyJob
     public Digest Hash { get; }
 
     /// <inheritdoc cref="JobContext.ShortName"/>
-    public string ShortName { get; }
+    public string ShortName => SignedTerms.Name;
+
+    public JobTerms SignedTerms { get; }
+
+    /// <summary>The job's settings, without its dictionary and without those of its analysis.</summary>
+    public JobSettings CommonSettings { get; }
+
+    /// <summary>As <see cref="Limits"/>, but without <see cref="AnalysisLimits.Noise"/>, so it rebuilds no analysis.
+    /// </summary>
+    public AnalysisLimits LimitsWithoutNoise { get; }
+
+    /// <inheritdoc cref="AnalysisRun.Outline"/>
+    public JobOutline Outline => _outline.Value ??= Run.Outline;
 
     public bool HasNoise { get; }
 
     /// <inheritdoc cref="JobContext.MinimumCount"/>
-    public int MinimumCount { get; }
+    public int MinimumCount => CommonSettings.MinimumCount;
 
     /// <inheritdoc cref="AnalysisLimits.CanHoldRows"/>
-    public bool CanHoldRows { get; }
+    public bool CanHoldRows => LimitsWithoutNoise.CanHoldRows;
 
     /// <inheritdoc cref="AnalysisLimits.RunsScript"/>
-    public bool RunsScript { get; }
+    public bool RunsScript => LimitsWithoutNoise.RunsScript;
 
     /// <inheritdoc cref="AnalysisLimits.Custom"/>
-    public CustomAnalysis? Custom { get; }
+    public CustomAnalysis? Custom => LimitsWithoutNoise.Custom;
 
     /// <summary>Whether the job has differential privacy, and code of FedActors enforces it. Any other job counts
     /// towards its study's access level.</summary>
@@ -88,11 +100,14 @@ public sealed record StudyJob
     /// <summary>The most that the job can ask.</summary>
     public AnalysisLimits Limits => Run.Limits;
 
+    /// <inheritdoc cref="CompiledJob.Length"/>
+    internal int Length { get; }
+
     /// <summary>Null only within the cache of a <see cref="StudyReader"/>.</summary>
     internal Func<AnalysisRun>? OpenRun { get; init; }
 
     /// <summary>Whether the job costs this hospital privacy budget.</summary>
-    public bool Charges(string hospital) => HasNoise && !Limits.ExcludedHospitals.Contains(hospital);
+    public bool Charges(string hospital) => HasNoise && !LimitsWithoutNoise.ExcludedHospitals.Contains(hospital);
 
     /// <summary>A job of a study with these hospitals.</summary>
     /// <param name="hospitals">Sorted.</param>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Steps;
 using FedActors.Protocol.Buffers;
@@ -23,15 +24,21 @@ public sealed class StudyReader(AnalysisFactory analyses)
 
     private const int MaxStudies = 1024;
 
-    // A hospital judges each job by all earlier jobs of its study. This holds 16 full studies, in a few megabytes.
+    // A hospital judges each job by all earlier jobs of its study. This holds 16 full studies.
     private const int MaxJobs = 16 * StudyRules.MaxJobs;
+
+    // A longer job counts as several, because its facts include its variables and columns.
+    private const int CharactersOfJob = 16 << 10;
 
     // The cache weight of an analysis that uses the entire parsing limit. Costly analyses weigh more, so that they
     // cannot fill the memory.
     private const int RunsPerLimit = MaxRuns / 2;
 
+    private static readonly ConditionalWeakTable<CompiledJob, StrongBox<Digest>> CacheKeys = [];
+
     private readonly LruCache<Digest, CachedRun> _runs = new(MaxRuns, cached => cached.Weight);
-    private readonly LruCache<(Digest Study, Digest Job), StudyJob> _jobs = new(MaxJobs);
+    private readonly LruCache<(Digest Study, Digest Job), StudyJob> _jobs =
+        new(MaxJobs, job => 1 + job.Length / CharactersOfJob);
     private readonly LruCache<Digest, PlannedJobs> _planned = new(MaxStudies);
 
     /// <summary>Whether the study's budget pays for its planned jobs and these others.</summary>
@@ -56,15 +63,16 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <param name="where">The job's file, for the fault.</param>
     public static Fault? FindExcess(StudyPlan study, StudyJob job, string where)
     {
-        var settings = job.Context.Settings;
+        var settings = job.CommonSettings;
+        var limits = job.LimitsWithoutNoise;
         if (settings.Dataset != study.Dataset)
             return CreateExcessFault(
                 $"The job reads the dataset '{settings.Dataset}', but its study uses '{study.Dataset}'.", where,
                 "dataset");
-        if (job.Limits.Columns.RemoveAll(study.Covers).RemoveAll(StudyPlan.IsHospital) is [_, ..] others)
+        if (limits.Columns.RemoveAll(study.Covers).RemoveAll(StudyPlan.IsHospital) is [_, ..] others)
             return CreateExcessFault(
                 $"The job reads columns that its study does not list: {string.Join(", ", others)}.", where, "inputs");
-        if (job.Limits.RunsNetwork && !study.AllowsNetworks())
+        if (limits.RunsNetwork && !study.AllowsNetworks())
             return CreateExcessFault("The job runs a neural network, but its study excludes networks.", where, "model");
         if (settings.MinimumCount != study.MinimumCount)
             return new Fault(JobFaults.JobBeyondStudy,
@@ -93,7 +101,7 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <inheritdoc cref="FindExcess" path="/param"/>
     public static Fault? CheckHospitalColumn(StudyPlan study, StudyJob job, string where)
     {
-        if (!job.Limits.ReadsHospital || study.ListsHospital())
+        if (!job.LimitsWithoutNoise.ReadsHospital || study.ListsHospital())
             return null;
         var first = job.Run.Compiled.FirstRun.Hash;
         if (study.Jobs.Any(planned => planned.FirstRun.Hash == first))
@@ -109,9 +117,9 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <exception cref="FaultException">The job has faults. FA-8105, FA-8109: it exceeds the study.</exception>
     public StudyJob ReadJob(SignedStudy study, CompiledJob job, string where)
     {
-        var cacheKey = job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).ToDigest();
+        var cacheKey = CacheKeys.GetValue(job, ComputeCacheKey).Value;
         Func<AnalysisRun> open = () => _runs.GetOrAdd(cacheKey, () => Open(job, where)).Run;
-        // The cache holds no job's text. The caller has it anyway.
+        // The cache does not hold the job's whole text. The caller has it anyway.
         var facts =
             _jobs.GetOrAdd((study.Hash, cacheKey), () => Read(study.Plan, job, open, where) with { OpenRun = null });
         return facts with { OpenRun = open };
@@ -138,6 +146,9 @@ public sealed class StudyReader(AnalysisFactory analyses)
     /// <exception cref="FaultException">The study itself has faults.</exception>
     public PlannedJobs ReadPlanned(SignedStudy study) =>
         _planned.GetOrAdd(study.Hash, () => ValidateAndReadPlanned(study));
+
+    private static StrongBox<Digest> ComputeCacheKey(CompiledJob job) =>
+        new(job.Terms.WriteTo(new CanonicalWriter("FA/read-job/v1").Digest(job.Hash)).ToDigest());
 
     // The rule follows from the study alone, so it is fixed before the first release. Null if the jobs do not fit.
     private static PrivacyAccount? OpenAccount(PrivacyBudget budget, IReadOnlyList<StudyJob> planned)

@@ -22,6 +22,11 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     : IConsole
 {
     private readonly ResultStore _results = new(hospital.Started.Data);
+    private readonly Lock _listingLock = new();
+
+    // Each page checks both logs from their first byte, but parses only the entries that an earlier page has not.
+    private StudyLogFile? _studyLog;
+    private ReleaseListing? _listing;
 
     public string Site => hospital.Identity.Name;
 
@@ -84,8 +89,17 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     private DataOfficer UsePage(ConsoleRequest request) =>
         CreateOfficer(ReadNode(), request, request.ReadField("seen"));
 
-    private DataOfficer CreateOfficer(HospitalNode node, ConsoleRequest request, string? seen = null) =>
-        new(node, request.Person, clock) { IsInBrowser = true, ReviewedPageHash = seen, Log = LogDeletion };
+    private DataOfficer CreateOfficer(HospitalNode node, ConsoleRequest request, string? seen = null)
+    {
+        var studyLog = _studyLog = _studyLog?.Reopen() ?? new StudyLogFile(Started.Data);
+        return new DataOfficer(node, request.Person, clock)
+        {
+            IsInBrowser = true,
+            ReviewedPageHash = seen,
+            Log = LogDeletion,
+            StudyLog = studyLog,
+        };
+    }
 
     private void LogDeletion(string text) => log.LogInformation("{Deletion}", text);
 
@@ -207,20 +221,21 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
         return request.ShowReport(_results.Find(known.Name) ?? throw new FaultException(ConsoleRequest.UnknownPage));
     }
 
-    private ReleaseListing ReadReleases(string? study, bool keepsEntries)
+    private IResult ShowReleases(ConsoleRequest request, string? study)
     {
-        var listing = new ReleaseListing(study, job: null) { KeepsEntries = keepsEntries };
-        listing.Read(Releases);
-        return listing;
+        using var turn = _listingLock.EnterScope();
+        if (_listing is null || _listing.Study != study || !Releases.IsUnchangedUpTo(_listing.Head))
+            _listing = new ReleaseListing(study, job: null);
+        _listing.Read(Releases);
+        return request.Show<ReleasesPage>("Disclosure log", new ReleasesPage.Model(study, _listing));
     }
-
-    private IResult ShowReleases(ConsoleRequest request, string? study) => request.Show<ReleasesPage>(
-        "Disclosure log", new ReleasesPage.Model(study, ReadReleases(study, keepsEntries: false)));
 
     private IResult SendReleases(string? study)
     {
         var text = new StringWriter();
-        ReadReleases(study, keepsEntries: true).WriteCsv(text);
+        var listing = new ReleaseListing(study, job: null) { KeepsEntries = true };
+        listing.Read(Releases);
+        listing.WriteCsv(text);
         return Results.File(Encoding.UTF8.GetBytes($"{text}"), "text/csv", "releases.csv");
     }
 

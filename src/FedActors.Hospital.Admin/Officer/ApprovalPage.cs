@@ -22,8 +22,11 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     public const string WithdrawalNote =
         "You can withdraw at any time, but anything already released cannot be recalled.";
 
-    public static ApprovalPage Create(StudyReview review)
+    /// <param name="maxJobs">The page shows so many of the submitted jobs, the newest ones. It shows all planned jobs.
+    /// </param>
+    public static ApprovalPage Create(StudyReview review, int maxJobs = int.MaxValue)
     {
+        var jobs = review.Study.Jobs.TakeLast(maxJobs).ToList();
         var description = CreateDescription(review, review.RequestedVersion);
         var approved = review.Amendment is null ? null : DescribeAccess(review, review.Study.Signed);
         var isFresh = review is { NeedsDecision: true, Study.History.Count: 1 };
@@ -33,11 +36,11 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             new(StatusHeading, isFresh ? [] : [review.State.Text]),
             new(WarningsHeading, review.ListWarnings()),
             .. approved is null
-                ? DescribeStudy(review, description)
+                ? DescribeStudy(review, description, jobs)
                 : DescribeChanges(review, description, description.Access.Describe(approved)),
             new("Privacy budget", [], approved is null ? [] : ListBudgets(review, review.RequestedVersion)),
             .. review.ReadSources().Describe(),
-            new("Jobs at this hospital", [], review.Study.Jobs.Select(job => DescribeState(review, job))),
+            new("Jobs at this hospital", [], jobs.Select(job => DescribeState(review, job))),
             new("Decisions so far", ListDecisions(review.Study)),
             new(CommandsHeading, DescribeCommands(review)),
         ];
@@ -175,9 +178,10 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
         { Folded = table.Folded };
     }
 
-    private static IEnumerable<PageSection> DescribeStudy(StudyReview review, StudyDescription description)
+    private static IEnumerable<PageSection> DescribeStudy(
+        StudyReview review, StudyDescription description, List<JobEntry> jobs)
     {
-        var otherJobs = review.Study.Jobs.Where(
+        var otherJobs = jobs.Where(
             job => review.IsWaiting(job) || job is { Decision: not null, Begun: not { IsPlanned: true } });
         return
         [
@@ -254,7 +258,7 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
     {
         var stage = job.Decision is null ? "AWAITING YOUR DECISION." : Standing.Find(review, job).Text;
         var read = review.Read(job);
-        var level = DescribeAccess(review, review.Study.Signed, read).Access.Level;
+        var level = StudyAccess.Derive(review.Plan, [read], review.MinimumCount).Level;
         var raise = level > description.Access.Access.Level ? $"It raises the level to {EnumText.Of(level)}." : "";
         return description.Describe(read, "Unplanned job", $"{stage} {raise}");
     }

@@ -73,7 +73,7 @@ public sealed class DataOfficer(HospitalNode node, string officer, TimeProvider 
 
     internal TimeProvider Clock => clock;
 
-    internal StudyLogFile StudyLog { get; } = new(node.Data);
+    internal StudyLogFile StudyLog { get; init; } = new(node.Data);
 
     internal SnapshotStore Snapshots { get; } = new(HospitalPatients.GetSnapshotFolder(node));
 

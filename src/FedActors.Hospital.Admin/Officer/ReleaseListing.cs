@@ -50,15 +50,18 @@ public sealed class ReleaseListing(string? study, string? job)
     /// <summary>A warning for each restore. A gap concerns every study and job.</summary>
     public IEnumerable<string> Gaps => _gaps.Select(line => $"GAP before {FormatTime(line.Time)}. {line.Entry.Note}");
 
+    public string? Study => study;
+
     public FileHead Head => _head;
 
     /// <summary>The integrity status, worded to follow "The record is".</summary>
     public string State => _gaps.Count == 0 ? "intact" : "unchanged, but not complete";
 
+    /// <summary>Adds the entries after <see cref="Head"/>.</summary>
     /// <exception cref="FaultException">FA-8201: the record was changed, or it lacks the known link.</exception>
     public void Read(ReleaseFile file)
     {
-        _head = file.Verify(Add);
+        file.Verify(Add, after: _head);
         if (KnownLink is not null && _knownLinkEntryNumber is null)
             throw new FaultException(new Fault(HospitalFaults.ReleaseRecordDamaged,
                 "The disclosure log does not contain this link.", file.LinesPath,
@@ -150,6 +153,7 @@ public sealed class ReleaseListing(string? study, string? job)
 
     private void Add(ChainedEntry<ReleaseEntry> line)
     {
+        _head = line.Head;
         _firstEntryTime ??= line.Time;
         if (line.Link == KnownLink)
             _knownLinkEntryNumber = line.Number;

@@ -68,9 +68,7 @@ public sealed record StudyReview(
     public bool NeedsDecision => IsUndecided && AccessFault is null;
 
     /// <summary>The access level of the version that an approval would approve.</summary>
-    public AccessLevel Level => StudyAccess.Derive(
-        RequestedVersion.Plan, Study.ListJobsForAccessLevel(RequestedVersion, Reader),
-        MinimumCount).Level;
+    public AccessLevel Level => Study.DeriveAccess(RequestedVersion, Reader, MinimumCount).Level;
 
     /// <summary>The policy's lowest count. A policy with an error allows no approval, and raises no level.</summary>
     internal long MinimumCount => Limits?.MinimumCount ?? StudyAccess.LowestMinCount;
@@ -161,7 +159,7 @@ public sealed record StudyReview(
         Study.Jobs.Where(job => HasApproval && job.AwaitsReview && !Study.IsOutdated(job) && !HasEnded(job));
 
     /// <summary>The jobs that wait for the officer.</summary>
-    public IEnumerable<JobEntry> WaitingJobs => Study.Jobs.Where(IsWaiting);
+    public IEnumerable<JobEntry> WaitingJobs => field ??= Study.Jobs.FindAll(IsWaiting);
 
     // The jobs that wait until the officer has seen another job, by that job's name.
     private ILookup<string?, JobEntry> WarmStartsFromUnseen => field ??= Study.Jobs
@@ -275,8 +273,7 @@ public sealed record StudyReview(
     }
 
     /// <summary>Why the policy forbids the study with this job; null if it does not.</summary>
-    public Fault? CheckAccess(StudyJob job) =>
-        Limits?.CheckAccess(Plan, Study.ListJobsForAccessLevel(Study.Signed, Reader).Append(job));
+    public Fault? CheckAccess(StudyJob job) => Limits?.CheckAccess(Study, Study.Signed, Reader, job);
 
     public bool IsWaiting(JobEntry job) => ExplainWait(job) is not null;
 
@@ -307,7 +304,7 @@ public sealed record StudyReview(
     internal string HashWarnings(JobEntry? job)
     {
         var missingSource = job is null ? null : ReadSources(job.Signed.Compiled).FindMissing();
-        var seen = $"{Candidate?.IsRenewal == true} {missingSource} {string.Join('\n', ListWarnings())}";
+        var seen = $"{Candidate?.IsRenewal == true} {missingSource} {string.Join('\n', ListWarnings(job))}";
         return $"{Digest.Of(Encoding.UTF8.GetBytes(seen))}";
     }
 
@@ -321,7 +318,7 @@ public sealed record StudyReview(
     /// <summary>The planned jobs in force, the jobs that have arrived, and those that only a waiting amendment plans.
     /// </summary>
     public IEnumerable<StudyJob> ListJobs() => Study.Jobs.Select(Read).Concat(Reader.ReadPlanned(Study.Signed).Known)
-        .Concat(Planned).DistinctBy(job => job.Context.Name);
+        .Concat(Planned).DistinctBy(job => job.ShortName);
 
     /// <param name="job">Without the study's name.</param>
     public Standing FindState(string job)
@@ -370,7 +367,8 @@ public sealed record StudyReview(
         BudgetForecast.Compute(account, $"{Study.Hospital}", Planned.Where(job => !Study.HasBegun(job)));
 
     /// <summary>What the officer should know before deciding, in whole sentences.</summary>
-    public IEnumerable<string> ListWarnings()
+    /// <param name="job">The job to decide about; null for the study.</param>
+    public IEnumerable<string> ListWarnings(JobEntry? job = null)
     {
         var warnings = new List<string>();
         if (ExplainAccess() is { } accessProblem)
@@ -383,7 +381,7 @@ public sealed record StudyReview(
         warnings.AddRange(Unknown.Select(DescribeUnknown));
         warnings.AddRange(DescribeOtherRevisions());
         warnings.AddRange(
-            ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(job => job.Signed.Compiled))));
+            ListFileObstacles(RequestedVersion.Plan.Jobs.Concat(Study.Jobs.Select(entry => entry.Signed.Compiled))));
         if (MayApprove && ReadSources().FindObstacle() is { } sourceObstacle)
             warnings.Add($"The study cannot be approved now. {sourceObstacle}");
         warnings.AddRange(Obstacles.Select(fault => $"The study cannot be approved now. {FormatFault(fault)}"));
@@ -397,16 +395,18 @@ public sealed record StudyReview(
             warnings.AddRange(ListRestoreWarnings(restore));
         if (HasApproval)
             warnings.AddRange(ListSnapshotWarnings());
-        AddPolicyWarnings(warnings);
+        AddPolicyWarnings(warnings, job);
         return warnings;
     }
 
-    private void AddPolicyWarnings(List<string> warnings)
+    private void AddPolicyWarnings(List<string> warnings, JobEntry? decided)
     {
         try
         {
             var policy = Node.ReadPolicy();
-            foreach (var job in Planned.Concat(WaitingJobs.Select(Read)))
+            // Each further waiting job gets its warning on its own page.
+            var waiting = WaitingJobs.Where((job, index) => index < PageFrame.UsualItems || job.Name == decided?.Name);
+            foreach (var job in Planned.Concat(waiting.Select(Read)))
             {
                 var name = job.Context.ShortName;
                 warnings.AddRange(FindRefusals(job, policy).Select(why => $"The node will refuse job {name}. {why}"));
@@ -461,8 +461,7 @@ public sealed record StudyReview(
 
     private string FormatFault(Fault fault) => $"{(IsInBrowser ? BrowserAdvice.Adapt(fault) : fault)}";
 
-    private Fault? CheckAccess(SignedStudy version) =>
-        Limits?.CheckAccess(version.Plan, Study.ListJobsForAccessLevel(version, Reader));
+    private Fault? CheckAccess(SignedStudy version) => Limits?.CheckAccess(Study, version, Reader);
 
     private string? ExplainWarmStart(JobEntry job) =>
         job.Decision is null && WarmStartsFromUnseen[job.Signed.Terms.Name].FirstOrDefault() is { } warmStart

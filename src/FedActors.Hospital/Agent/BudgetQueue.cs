@@ -20,7 +20,7 @@ internal sealed class BudgetQueue(PrivacyLedger ledger, PrivacyBudget limit, IRe
     /// <returns>Whether it must wait.</returns>
     public bool Add(StudyJob job)
     {
-        if (ledger.Grants.Any(grant => grant.Job == job.Context.Name))
+        if (ledger.Grants.Any(grant => grant.Job == job.SignedTerms.FullName))
             return false;
         _now ??= ledger.OpenAccount(limit);
         _later ??= ReturnRemainders().OpenAccount(limit);

@@ -72,8 +72,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
             var answer = authorizer.Evaluate(request);
             if (answer.Verdict == Verdict.Approved && studyLog.FindJob(request) is { Begun: null } job)
             {
-                if (new JobAuthorizer(_studies.Reader, projectedLog, facts).Evaluate(request)
-                    .Verdict == Verdict.Approved)
+                if (new JobAuthorizer(_studies.Reader, projectedLog, facts).HasRoomFor(job))
                     projectedLog = projectedLog.Apply(authorizer.CreateBegunEvent(job, plan: default));
                 else
                     answer = new RequestVerdict(request, Verdict.Pending,
@@ -238,9 +237,7 @@ internal sealed class StudyInbox(HospitalSite site, Action<Effect.Log> log)
         var name = signed.Plan.Name;
         var study = _studies.StudyLog.Read().FindStudy(name)!;
         var limits = site.GatherFacts().Limits;
-        if (!signed.Plan.IsRetracted
-            && limits?.CheckAccess(
-                signed.Plan, study.ListJobsForAccessLevel(signed, _studies.Reader)) is { } accessFault)
+        if (!signed.Plan.IsRetracted && limits?.CheckAccess(study, signed, _studies.Reader) is { } accessFault)
             log(new Effect.Log(Severity.Warning, "Version {Version} of study {Study} cannot be approved: {Fault}",
                 [signed.Plan.Version, name, accessFault.What]));
         else if (study.FindVerdict(at) == Verdict.Pending || study.Amendment is not null)

@@ -115,10 +115,10 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
         var plan = version.Plan;
         if (IsPlannedIn(version))
             return null;
-        if (_job.Limits.ReadsHospital && !plan.ListsHospital())
+        if (_job.LimitsWithoutNoise.ReadsHospital && !plan.ListsHospital())
             return "The job reads the column hospital and is not a planned run, so it needs a decision or an "
                 + "amendment.";
-        if (study.Approval!.ExcludesNetworks && _job.Limits.RunsNetwork)
+        if (study.Approval!.ExcludesNetworks && _job.LimitsWithoutNoise.RunsNetwork)
             return "The job runs a neural network. This hospital had no Python environment when it approved the "
                 + "study, so the job needs the data officer's approval.";
         // The officer learns of a custom analysis only through the jobs that the approval page shows.
@@ -158,13 +158,13 @@ public sealed class JobApprovalStatus(StudyReader reader, StudyEntry study, JobE
             return "";
         if (_job.RunsScript)
             return " Exploratory jobs cannot run scripts.";
-        if (_job.Limits.CanHoldRows)
+        if (_job.CanHoldRows)
             return " Exploratory jobs cannot train by gradient steps.";
         if (!_job.NeedsAll)
             return " Exploratory jobs must include every hospital in every sum.";
-        if (_job.Limits.ShowsHospitals && !plan.ListsHospital())
+        if (_job.LimitsWithoutNoise.ShowsHospitals && !plan.ListsHospital())
             return " It shows per-hospital figures, and the study's columns do not include 'hospital'.";
-        var analysis = _job.Context.Settings.Analysis;
+        var analysis = _job.CommonSettings.Analysis;
         return plan.Explore.Analyses.Contains(analysis)
             ? null
             : $" The study's exploratory jobs do not include {analysis}.";

@@ -44,6 +44,10 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
         return answer;
     }
 
+    /// <summary>Whether the study's budget and allowances cover a job that <see cref="Evaluate(Digest)"/> has approved
+    /// before other jobs began.</summary>
+    public bool HasRoomFor(JobEntry job) => EvaluateStatus(job, studyLog.GetStudy(job)) is null;
+
     /// <summary>Whether the people of a job's study may get its result. This does not need the job's author.</summary>
     public RequestVerdict EvaluateRelease(string name)
     {
@@ -121,10 +125,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     }
 
     // With a faulty policy file, jobs wait and are not refused: the officer may be editing the access level.
-    private Fault? CheckAccess(StudyEntry study, SignedStudy version, params IEnumerable<StudyJob> extraJobs) =>
-        site.PolicyFault is null
-            ? site.Limits?.CheckAccess(version.Plan, study.ListJobsForAccessLevel(version, reader).Concat(extraJobs))
-            : null;
+    private Fault? CheckAccess(StudyEntry study, SignedStudy version, StudyJob? further = null) =>
+        site.PolicyFault is null ? site.Limits?.CheckAccess(study, version, reader, further) : null;
 
     private static string FormatKeyOwners(ImmutableArray<MemberKey> keys) =>
         string.Join(", ", keys.Select(key => key.Name));
@@ -211,8 +213,8 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
     {
         var read = ReadJob(job);
         return read.NewerRevision is null
-            ? job.Signed.Outline == read.Run.Outline
-            : job.Signed.Outline.HasSameRules(read.Run.Outline);
+            ? job.Signed.Outline == read.Outline
+            : job.Signed.Outline.HasSameRules(read.Outline);
     }
 
     private RequestVerdict? EvaluateOutline(JobEntry job) => HasTrueOutline(job)
@@ -223,7 +225,7 @@ public sealed class JobAuthorizer(StudyReader reader, StudyLog studyLog, Hospita
 
     // Otherwise a job could run the network of another study, by naming its hash.
     private RequestVerdict? EvaluateNetwork(JobEntry job) =>
-        ReadJob(job).Limits.RunsNetwork && job.Signed.Terms.FindFile(AttachedFile.Network) is null
+        ReadJob(job).LimitsWithoutNoise.RunsNetwork && job.Signed.Terms.FindFile(AttachedFile.Network) is null
             ? CreateRefusedVerdict(job, JobFaults.CannotRunNetwork, "The job does not include its network file.")
             : null;
 

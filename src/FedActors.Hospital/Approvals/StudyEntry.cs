@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using FedActors.Core.Studies;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
@@ -15,6 +17,10 @@ namespace FedActors.Hospital.Approvals;
 /// <param name="Hospital">This hospital.</param>
 public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, HospitalId Hospital)
 {
+    // An entry never changes, and each message about one of its jobs needs its access level.
+    private static readonly ConditionalWeakTable<StudyEntry, ConcurrentDictionary<AccessQuestion, StudyAccess>>
+        Accesses = [];
+
     public StudyPlan Plan => Signed.Plan;
 
     /// <summary>The arrival of each version, oldest first.</summary>
@@ -148,6 +154,11 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
         var counted = accepted.Where(job => !job.HasNoise || job.Custom is not null);
         return TryReadPlannedJobs(version, reader).Known.Concat(counted);
     }
+
+    /// <summary>The access level of a version, with its <see cref="ListJobsForAccessLevel"/>.</summary>
+    public StudyAccess DeriveAccess(SignedStudy version, StudyReader reader, long policyMinCount) =>
+        Accesses.GetOrCreateValue(this).GetOrAdd(new AccessQuestion(version.Hash, reader, policyMinCount),
+            _ => StudyAccess.Derive(version.Plan, ListJobsForAccessLevel(version, reader), policyMinCount));
 
     /// <summary>The networks with differential privacy that have begun, or that the officer has approved by name. They
     /// do not raise the access level, but they change what it promises.</summary>
@@ -305,4 +316,6 @@ public sealed record StudyEntry(SignedStudy Signed, DateTimeOffset ReceivedAt, H
     }
 
     private bool NeedsNoDecision(StudyPlan next) => next.IsRetracted || StudyVersions.IsNarrower(next, Plan);
+
+    private sealed record AccessQuestion(Digest Version, StudyReader Reader, long PolicyMinCount);
 }

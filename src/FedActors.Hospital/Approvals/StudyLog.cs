@@ -50,6 +50,9 @@ public sealed record StudyLog
     // The name of each version of a study, and of each job.
     private ImmutableDictionary<Digest, string> Names { get; init; } = [];
 
+    // The index of each job in its study's list, by the job's name.
+    private ImmutableDictionary<string, int> JobIndexes { get; init; } = [];
+
     private ImmutableList<StudyEvent.Restored> Restores { get; init; } = [];
 
     public StudyEntry? FindStudy(string name) => ByName.GetValueOrDefault(name);
@@ -57,7 +60,8 @@ public sealed record StudyLog
     public StudyEntry? FindStudy(Digest hash) => Names.TryGetValue(hash, out var name) ? FindStudy(name) : null;
 
     /// <param name="name">STUDY.JOB.</param>
-    public JobEntry? FindJob(string name) => FindStudy(name.Split('.')[0])?.Jobs.Find(job => job.Name == name);
+    public JobEntry? FindJob(string name) =>
+        JobIndexes.TryGetValue(name, out var index) ? FindStudy(name.Split('.')[0])?.Jobs[index] : null;
 
     public JobEntry? FindJob(Digest hash) => Names.TryGetValue(hash, out var name) ? FindJob(name) : null;
 
@@ -217,12 +221,15 @@ public sealed record StudyLog
         return WithStudy(study.Receive(received)) with { Names = Names.Add(received.Study.Hash, name) };
     }
 
-    private StudyLog Add(StudyEntry study, JobEntry job) =>
-        WithStudy(study with { Jobs = study.Jobs.Add(job) }) with { Names = Names.Add(job.Hash, job.Name) };
+    private StudyLog Add(StudyEntry study, JobEntry job) => WithStudy(study with { Jobs = study.Jobs.Add(job) }) with
+    {
+        Names = Names.Add(job.Hash, job.Name),
+        JobIndexes = JobIndexes.Add(job.Name, study.Jobs.Count),
+    };
 
     private StudyLog ReplaceJob(JobEntry job, JobEntry changed)
     {
         var study = GetStudy(job);
-        return WithStudy(study with { Jobs = study.Jobs.Replace(job, changed) });
+        return WithStudy(study with { Jobs = study.Jobs.SetItem(JobIndexes[job.Name], changed) });
     }
 }

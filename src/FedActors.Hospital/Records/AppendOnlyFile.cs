@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using FedActors.Infrastructure.Storage;
+using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Hospital.Records;
 
@@ -52,15 +53,28 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     /// <param name="after">The default value stands for the beginning.</param>
     public FileHead Read(FileHead after, Action<ChainedEntry<T>> visit)
     {
-        RequireHead();
-        FileHead storedHead = default;
-        if (File.Exists(HeadPath))
-        {
-            using var headFile = LockHead(FileAccess.Read);
-            storedHead = ReadHead(headFile) ?? default;
-        }
+        var storedHead = ReadStoredHead();
         using var lines = File.Exists(LinesPath) ? OpenLines(FileAccess.Read) : Stream.Null;
         return ReadAndVerifyLines(lines, after, storedHead, visit);
+    }
+
+    /// <summary>Whether a reader may continue after a head, because the file still begins with the bytes that gave it.
+    /// Checks every link again, but parses no entry. It throws nothing: a new reader finds the cause.</summary>
+    public bool IsUnchangedUpTo(FileHead head)
+    {
+        try
+        {
+            var storedHead = ReadStoredHead();
+            using var lines = OpenLines(FileAccess.Read);
+            Digest? link = default(Digest);
+            foreach (var bytes in SplitLines(lines, head.Bytes))
+                link = link is { } previous ? ChainedEntry<T>.CheckLink(bytes, previous) : null;
+            return link == head.Link && (storedHead == head || storedHead.Entries > head.Entries);
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Returns when each line that a reader has seen so far is flushed.</summary>
@@ -99,6 +113,15 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
                 WriteHead(headFile, head);
             return head;
         }
+    }
+
+    private FileHead ReadStoredHead()
+    {
+        RequireHead();
+        if (!File.Exists(HeadPath))
+            return default;
+        using var headFile = LockHead(FileAccess.Read);
+        return ReadHead(headFile) ?? default;
     }
 
     // A writer creates the head before the first line.

@@ -15,6 +15,8 @@ namespace FedActors.Hospital.Records;
 /// <param name="Number">From 1.</param>
 public sealed record ChainedEntry<T>(long Number, DateTimeOffset Time, T Entry, string Salt)
 {
+    private static readonly int EndLength = WriteEnd(default).Length;
+
     /// <summary>The head of a file that ends with this line.</summary>
     [JsonIgnore]
     public FileHead Head { get; private init; }
@@ -37,14 +39,19 @@ public sealed record ChainedEntry<T>(long Number, DateTimeOffset Time, T Entry, 
     /// <exception cref="JsonException">The link is right, but the entry is of another version.</exception>
     internal static ChainedEntry<T>? Read(ReadOnlySpan<byte> bytes, FileHead previous, JsonSerializerOptions json)
     {
-        var endBytes = WriteEnd(previous.Link).Length;
-        if (bytes.Length <= endBytes)
-            return null;
-        var link = ComputeLink(previous.Link, bytes[..^endBytes]);
-        if (!bytes.EndsWith(WriteEnd(link)))
+        if (CheckLink(bytes, previous.Link) is not { } link)
             return null;
         var line = JsonSerializer.Deserialize<ChainedEntry<T>>(bytes, json)!;
         return line with { Head = new FileHead(line.Number, previous.Bytes + bytes.Length, link) };
+    }
+
+    /// <summary>The link of a line; null unless its bytes follow exactly the previous link.</summary>
+    internal static Digest? CheckLink(ReadOnlySpan<byte> bytes, Digest previous)
+    {
+        if (bytes.Length <= EndLength)
+            return null;
+        var link = ComputeLink(previous, bytes[..^EndLength]);
+        return bytes.EndsWith(WriteEnd(link)) ? link : null;
     }
 
     private static Digest ComputeLink(Digest previous, ReadOnlySpan<byte> body) =>

@@ -95,14 +95,18 @@ public sealed class ReleaseFile : IReleaseRecord, IHashChain
     public void RecordDeletion(string study, Digest snapshot, string reason, string officer) =>
         Append(ReleaseEntry.DescribeDeletion(study, snapshot, reason, officer));
 
-    /// <summary>Checks all lines, and passes on each sound one in order. Writers go on meanwhile.</summary>
+    /// <summary>Checks the lines after a head, and passes on each sound one in order. Writers go on meanwhile.
+    /// </summary>
     /// <exception cref="FaultException">FA-8201: the record was changed. FA-8200: it cannot be read.</exception>
-    public FileHead Verify(Action<ChainedEntry<ReleaseEntry>> visit)
+    public FileHead Verify(Action<ChainedEntry<ReleaseEntry>> visit, FileHead after = default)
     {
         if (HasNodeRun() && !File.Exists(HeadPath))
             throw Damaged("The file releases.head is missing.");
-        return Use("read", () => _file.Read(after: default, visit));
+        return Use("read", () => _file.Read(after, visit));
     }
+
+    /// <inheritdoc cref="AppendOnlyFile{T}.IsUnchangedUpTo"/>
+    public bool IsUnchangedUpTo(FileHead head) => _file.IsUnchangedUpTo(head);
 
     /// <summary>Checks the record, and copies it into another folder. Writers go on meanwhile.</summary>
     /// <inheritdoc cref="Verify" path="/exception"/>

@@ -95,6 +95,16 @@ public sealed class StudyLogFile : IStoredStudyLog, IHashChain
         }
     }
 
+    /// <summary>Gives what a new object would. It is this one if every line that it has read is unchanged.</summary>
+    public StudyLogFile Reopen()
+    {
+        lock (_readLock)
+        {
+            _wasValid = false;
+            return _file.IsUnchangedUpTo(_head) ? this : new StudyLogFile(_data);
+        }
+    }
+
     /// <summary>As <see cref="Read"/>, for a command.</summary>
     /// <exception cref="FaultException">FA-8111: the study log is damaged.</exception>
     public StudyLog ReadOrThrow()

@@ -16,9 +16,6 @@ namespace FedActors.Hub.Scheduling;
 /// <param name="name">The job's name.</param>
 internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
 {
-    // The author's key that has already verified the job's signature. It saves verifying the signature again.
-    private SigningPublicKey? _authorKey;
-
     /// <summary>The hospitals of an exact job's first sum. Empty before that sum. Null if only the coordinator knows
     /// them.</summary>
     public ImmutableArray<HospitalId>? Required { get; set; }
@@ -147,11 +144,9 @@ internal sealed class JobHospitals(SchedulerMachine scheduler, string name)
         if (scheduler.Hub.Identity.Roster.FindPerson(signed.Author) is not { } author)
             return new Fault(JobFaults.SignerUnknown, $"{signed.Author} is no longer a member.", "",
                 "Another researcher in the study can submit the job under another name.");
-        var key = author.Key;
-        if (!key.Equals(_authorKey) && !key.Verify(signed.Hash, signed.Signature))
+        if (!author.Key.VerifyOnce(signed.Hash, signed.Signature))
             return new Fault(JobFaults.SignerUnknown, $"{signed.Author} signed the job with a previous key.", "",
                 "Submit the job again when the officers have approved the new key. The job then continues.");
-        _authorKey = key;
         return null;
     }
 

@@ -1,4 +1,4 @@
-using System.Text;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -52,7 +52,7 @@ public static class ReplyJson
     private sealed class Embedded<T>(Func<T, byte[]> write, Func<byte[], T> read) : JsonConverter<T>
     {
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            read(Encoding.UTF8.GetBytes(JsonElement.ParseValue(ref reader).GetRawText()));
+            read(JsonMarshal.GetRawUtf8Value(JsonElement.ParseValue(ref reader)).ToArray());
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {

@@ -152,7 +152,7 @@ public sealed class MembersFile
 
     /// <summary>Whether one of <see cref="ListFormerKeys"/> has made this signature.</summary>
     public bool HasFormerKeySigned(string researcher, Digest statement, Signature signature) =>
-        ListFormerKeys(researcher).Any(key => key.Verify(statement, signature));
+        ListFormerKeys(researcher).Any(key => key.VerifyOnce(statement, signature));
 
     /// <summary>Why a member that has this file refuses another one; null if that file is this one, or a later one.
     /// </summary>

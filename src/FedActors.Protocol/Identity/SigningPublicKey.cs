@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
+using FedActors.Protocol.Buffers;
 using FedActors.Protocol.Cryptography;
 
 namespace FedActors.Protocol.Identity;
@@ -8,6 +9,9 @@ namespace FedActors.Protocol.Identity;
 /// <summary>A hospital's or the coordinator's ECDSA P-256 public key, with value equality. Thread-safe.</summary>
 public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
 {
+    // Enough for 16 full studies. All keys share it, because each reading of a members file creates new key objects.
+    private static readonly LruCache<(P256Point Key, Signed Signed), bool> Verdicts = new(limit: 16_384);
+
     // The platform's key objects are not thread-safe, and creating one takes as long as two verifications. So unused
     // ones are kept for the next call.
     private readonly ConcurrentBag<ECDsa> _idle = [];
@@ -15,6 +19,7 @@ public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
     // Only in a simulation: the last signatures of the private key, which is in the same process.
     private readonly Signed?[] _signed = new Signed?[16];
     private int _next;
+    private int _verifications;
 
     private SigningPublicKey(P256Point point) => Point = point;
 
@@ -22,6 +27,9 @@ public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
 
     /// <summary>Names the key. A new certificate for the same key does not change it.</summary>
     public Digest Hash => Digest.Of(Point.Span);
+
+    /// <summary>How many signatures this object has verified by computation.</summary>
+    internal int Verifications => _verifications;
 
     /// <summary>The platform imports the key only when it is first used, because a roster can have thousands.</summary>
     /// <exception cref="ArgumentException">The point is the default value.</exception>
@@ -51,6 +59,7 @@ public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
             return false;
         if (_next > 0 && Array.IndexOf(_signed, new Signed(statement, signature)) >= 0)
             return true;
+        Interlocked.Increment(ref _verifications);
         Span<byte> hash = stackalloc byte[Digest.Size];
         statement.CopyTo(hash);
         if (!_idle.TryTake(out var key))
@@ -64,6 +73,12 @@ public sealed class SigningPublicKey : IEquatable<SigningPublicKey>
             _idle.Add(key);
         }
     }
+
+    /// <summary>As <see cref="Verify"/>, for a stored signature that is checked again and again. The process remembers
+    /// the verdict for exactly this key, statement and signature. Whether the key still counts is not remembered.
+    /// </summary>
+    public bool VerifyOnce(Digest statement, Signature signature) =>
+        Verdicts.GetOrAdd((Point, new Signed(statement, signature)), () => Verify(statement, signature));
 
     public bool Equals(SigningPublicKey? other) => other is not null && Point == other.Point;
 

@@ -25,5 +25,5 @@ public sealed record JobHeader(
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
     public bool HasValidSignature(Roster roster) =>
-        roster.FindResearcherKey(Author)?.Verify(ComputeHash(), Signature) == true;
+        roster.FindResearcherKey(Author)?.VerifyOnce(ComputeHash(), Signature) == true;
 }

@@ -58,5 +58,6 @@ public sealed record SignedJob(
     public int CountSigners(StudyPlan study) => (NeedsAll ? Quorum.NeedingAll(study.Hospitals) : Quorum).CountSigners();
 
     /// <summary>Whether a researcher of this roster has signed exactly this job.</summary>
-    public bool HasValidSignature(Roster roster) => roster.FindResearcherKey(Author)?.Verify(Hash, Signature) == true;
+    public bool HasValidSignature(Roster roster) =>
+        roster.FindResearcherKey(Author)?.VerifyOnce(Hash, Signature) == true;
 }

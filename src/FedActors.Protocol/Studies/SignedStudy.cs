@@ -25,7 +25,7 @@ public sealed record SignedStudy(Digest Federation, StudyPlan Plan, string Autho
 
     /// <summary>Whether a researcher of this roster has signed exactly this study.</summary>
     public bool HasValidSignature(Roster roster) => Federation == roster.Federation
-        && roster.FindResearcherKey(Author)?.Verify(Hash, Signature) == true;
+        && roster.FindResearcherKey(Author)?.VerifyOnce(Hash, Signature) == true;
 
     private Digest ComputeHash()
     {

@@ -31,7 +31,7 @@ public sealed record SignedSnapshot(HospitalId Hospital, SnapshotName Name)
 
     /// <inheritdoc cref="SignedBy" path="/param"/>
     public bool HasValidSignature(Roster roster, SignedStudy study) => study.Plan.Hospitals.Contains(Hospital)
-        && roster.KeyOf(Hospital)?.Verify(ComputeHash(study), Signature) == true;
+        && roster.KeyOf(Hospital)?.VerifyOnce(ComputeHash(study), Signature) == true;
 
     private Digest ComputeHash(SignedStudy study) =>
         Name.WriteTo(

@@ -42,14 +42,14 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     private bool HasExactSums => Access.Level > AccessLevel.Private;
 
     // An unplanned job may bring a network, and so may a job that explores at the level trusted.
-    private bool MayRunNetwork => jobs.Any(job => job.Limits.RunsNetwork)
+    private bool MayRunNetwork => jobs.Any(job => job.LimitsWithoutNoise.RunsNetwork)
         || (AllowsUnseenNetworks && (plan.UnplannedJobs > 0 || Access.Level == AccessLevel.Trusted));
 
     private bool AllowsUnseenNetworks => plan.AllowsNetworks() && !LacksEnvironment;
 
     private bool ExploresHospitals => plan.ListsHospital() && (plan.Explore.Jobs > 0 || plan.UnplannedJobs > 0);
 
-    private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.Limits.ShowsHospitals);
+    private bool MayShowHospitals => ExploresHospitals || jobs.Any(job => job.LimitsWithoutNoise.ShowsHospitals);
 
     private string CollusionClause =>
         colluders == 1 ? "at most 1 hospital colludes" : $"at most {colluders} hospitals collude";
@@ -223,8 +223,8 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + (AllowsUnseenNetworks ? "network and initial weights." : "initial weights."));
         if (MayShowHospitals)
             yield return CreateRisk(
-                "BY HOSPITAL", ListJobNames(job => job.Limits.ShowsHospitals), DescribePerHospitalResults());
-        if (ListJobNames(job => !job.HasNoise && job.Limits.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
+                "BY HOSPITAL", ListJobNames(job => job.LimitsWithoutNoise.ShowsHospitals), DescribePerHospitalResults());
+        if (ListJobNames(job => !job.HasNoise && job.LimitsWithoutNoise.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
             yield return CreateRisk("LARGE RESULTS", largeJobs,
                 Invariant(
                     $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a ")
@@ -232,15 +232,15 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + "them.");
         if (MayRunNetwork)
             yield return new Fact("NETWORK", DescribeNetworkRisk());
-        if (ListJobNames(job => job.HasNoise && job.Context.Terms.StartFrom is not null) is [_, ..] warmStarts)
+        if (ListJobNames(job => job.HasNoise && job.SignedTerms.StartFrom is not null) is [_, ..] warmStarts)
             yield return CreateRisk(
                 "EARLIER MODEL", warmStarts, "A job's noise does not protect the model that the job starts from.");
-        if (ListJobNames(job => job.HasNoise && !job.Context.Terms.Files.IsEmpty) is [_, ..] jobsWithFiles)
+        if (ListJobNames(job => job.HasNoise && !job.SignedTerms.Files.IsEmpty) is [_, ..] jobsWithFiles)
             yield return CreateRisk("INITIAL WEIGHTS", jobsWithFiles,
                 "Epsilon does not cover what the initial weights or frozen layers already contain, e.g. from training "
                 + "on your patients. The hub can read a job's attached files.");
         if (ListJobNames(job =>
-            !job.HasNoise && job.Context.Terms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
+            !job.HasNoise && job.SignedTerms is not { StartFrom: null, Weights: null }) is [_, ..] jobsWithGivenModel)
             yield return CreateRisk("SUPPLIED MODEL", jobsWithGivenModel,
                 "A job without differential privacy uses a model that this page cannot show. A crafted one can single "
                     + "out patients. "
@@ -253,7 +253,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
             + "select a patient itself, take many times longer for that patient if they have a certain value, and ask "
             + "a new question in every round. The researchers see how long each round takes. Epsilon does not cover "
             + "this, and nothing on this page would reveal it.";
-        if (ListJobNames(job => job.Limits.RunsNetwork) is [_, ..] networks)
+        if (ListJobNames(job => job.LimitsWithoutNoise.RunsNetwork) is [_, ..] networks)
             text += $" {NameJobs(networks)}";
         if (AllowsUnseenNetworks && plan.UnplannedJobs > 0)
             text += " Any unplanned job may include a network.";
@@ -266,7 +266,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     {
         var text = "Results show each hospital's own figures, or a random intercept from which readers may compute "
             + "them.";
-        if (plan.ListsHospital() || jobs.Any(job => job.Limits.ReadsHospital))
+        if (plan.ListsHospital() || jobs.Any(job => job.LimitsWithoutNoise.ReadsHospital))
             text += " A job that reads the column hospital may select a single hospital, whatever minimum-hospitals "
                 + "says. Its sums are then that hospital's own.";
         if (plan.ListsHospital() && plan.Explore.Jobs > 0)
@@ -277,7 +277,7 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
     }
 
     private List<string> ListJobNames(Func<StudyJob, bool> hasRisk) =>
-        [.. jobs.Where(hasRisk).Select(job => job.Context.ShortName).Distinct()];
+        [.. jobs.Where(hasRisk).Select(job => job.ShortName).Distinct()];
 
     private string DescribeLocalSumReaders()
     {

@@ -7,6 +7,15 @@ namespace FedActors.Web.Components;
 /// <param name="Root">The path that all links start from. It ends with a slash.</param>
 public sealed record PageFrame(string Site, string Title, Type Page, object View, string Root, DateTimeOffset Now)
 {
+    /// <summary>The <see cref="MaxItems"/> of a page, unless the person has asked for all.</summary>
+    public const int UsualItems = 30;
+
+    /// <summary>The most items of a list that grows with every job.</summary>
+    public int MaxItems { get; init; } = UsualItems;
+
+    /// <summary>The address of this page with whole lists, from <see cref="Root"/>.</summary>
+    public string PathOfAll { get; init; } = "";
+
     /// <summary>Who has logged in; null if nobody has.</summary>
     public string? Person { get; init; }
 

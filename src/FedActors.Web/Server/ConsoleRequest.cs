@@ -18,6 +18,7 @@ namespace FedActors.Web.Server;
 public sealed class ConsoleRequest(HttpContext context)
 {
     private const int MaxReasonLength = 1000;
+    private const string AllKey = "all";
 
     // A report has its style in the page, and no script.
     private static readonly string ReportPolicy = "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; "
@@ -52,6 +53,7 @@ public sealed class ConsoleRequest(HttpContext context)
             services.GetRequiredService<TimeProvider>().GetUtcNow());
         if (context.User.Identity?.IsAuthenticated == true)
         {
+            var path = context.Request.Path.ToUriComponent().TrimStart('/');
             frame = frame with
             {
                 Person = Person,
@@ -60,7 +62,9 @@ public sealed class ConsoleRequest(HttpContext context)
                 FormToken = services.GetRequiredService<IAntiforgery>().GetAndStoreTokens(context).RequestToken!,
                 Alarm = console.Alarm,
                 Footnote = console.Footnote,
-                Path = context.Request.Path.ToUriComponent().TrimStart('/'),
+                Path = path,
+                MaxItems = context.Request.Query.ContainsKey(AllKey) ? int.MaxValue : PageFrame.UsualItems,
+                PathOfAll = $"./{path}{context.Request.QueryString.Add(AllKey, "true")}",
                 Confirmation = new Confirmations(context).Take(),
                 Retries = status == StatusCodes.Status503ServiceUnavailable
                     && HttpMethods.IsGet(context.Request.Method),

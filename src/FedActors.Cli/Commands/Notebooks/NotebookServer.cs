@@ -17,8 +17,8 @@ namespace FedActors.Cli.Commands.Notebooks;
 /// only compiled code, decrypted keys and the connection to the hub.
 /// </summary>
 /// <remarks>The program stays only if a call has left nothing behind. An interruption, an unexpected error or a failed
-/// training can leave threads that still work on patients. A large call leaves memory. The program then ends, and
-/// the package starts another for its next call.</remarks>
+/// training can leave threads that still work on patients. A large call can leave memory. The program then ends,
+/// and the package starts another for its next call.</remarks>
 internal sealed class NotebookServer(Terminal terminal, Simulate simulate, NotebookPipes pipes) : IDisposable
 {
     private const long MaxIdleBytes = 512L << 20;
@@ -73,9 +73,17 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
 
         var exitCode = await running;
         var isClean = !isStopped && exitCode != (int)ExitCode.Failed && !_hasUnfinishedTraining;
-        var stays = isClean && !cancellationToken.IsCancellationRequested && Environment.WorkingSet <= MaxIdleBytes;
+        var stays = isClean && !cancellationToken.IsCancellationRequested && TryShrink();
         pipes.Answer(exitCode, output.ToString(), stays);
         return stays;
+    }
+
+    // Returns whether the program is small enough to stay. Most memory of a large call is garbage by now.
+    private static bool TryShrink()
+    {
+        if (Environment.WorkingSet > MaxIdleBytes)
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        return Environment.WorkingSet <= MaxIdleBytes;
     }
 
     private async Task<int> RunCommandAsync(
