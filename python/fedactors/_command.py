@@ -37,7 +37,7 @@ class JobError(RuntimeError):
 
 def call(*arguments: str, request: Mapping[str, Any] | None = None, identity: PathLike | None = None) -> Any:
     """Runs a command, shows its progress, and returns its answer. The request is piped, so it reaches no file."""
-    text = b"" if request is None else json.dumps(request, default=_simplify, allow_nan=False).encode()
+    text = b"" if request is None else _write_request(request)
     options = [] if identity is None else ["--identity", locate(identity)]
     command = [*arguments, *options, "--json"]
     folder = _passphrases.find_folder(None if identity is None else locate(identity))
@@ -60,6 +60,20 @@ def unlock(passphrase: str, identity: PathLike | None = None) -> None:
     if not isinstance(passphrase, str):
         raise TypeError("Give the passphrase as a text.")
     _passphrases.known[_passphrases.find_folder(None if identity is None else locate(identity))] = passphrase
+
+
+# A frame's cells follow the JSON as they are. See NotebookRequest.cs.
+def _write_request(request: Mapping[str, Any]) -> bytes:
+    cells: list[memoryview] = []
+
+    def simplify(value: Any) -> Any:
+        if not isinstance(value, memoryview):
+            return _simplify(value)
+        cells.append(value)
+        return None
+
+    text = json.dumps(request, default=simplify, allow_nan=False).encode()
+    return b"".join([text, b"\0", *cells]) if cells else text
 
 
 def _run(command: Sequence[str], text: bytes, folder: str) -> Any:

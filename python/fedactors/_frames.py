@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -147,5 +146,5 @@ def _decode(column: Mapping[str, Any]) -> Any:
     return pd.Series(cells) if cells else pd.Series(cells, dtype=float)
 
 
-def _pack(cells: np.ndarray) -> str:
-    return base64.b64encode(cells.astype("<f8").tobytes()).decode()
+def _pack(cells: np.ndarray) -> memoryview:
+    return np.ascontiguousarray(cells, dtype="<f8").data

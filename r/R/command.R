@@ -2,31 +2,39 @@
 
 # Runs a command, shows its progress, and returns its answer. The request is piped, so it reaches no file.
 call_program <- function(arguments, request = NULL, identity = NULL) {
-  text <- if (is.null(request)) "" else write_json(request)
+  parts <- if (is.null(request)) list() else write_request(request)
   options <- if (!is.null(identity)) c("--identity", locate(identity))
   command <- c(arguments, options, "--json")
   folder <- find_identity(identity)
-  answer <- run_program(command, text, folder)
+  answer <- run_program(command, parts, folder)
   is_locked <- answer$exitCode != 0 && make_error(answer$output, answer$exitCode)$code == "FA-7205"
   typed <- if (is_locked) ask_passphrase(folder)
   if (!is.null(typed)) {
     # A command opens the key before it acts. So it is safe to send again.
     passphrases[[folder]] <- typed
-    answer <- run_program(command, text, folder)
+    answer <- run_program(command, parts, folder)
   }
   if (answer$exitCode != 0) stop(make_error(answer$output, answer$exitCode))
   jsonlite::parse_json(answer$output)
 }
 
-run_program <- function(command, text, folder) {
+# Returns raw vectors. A frame's cells follow the JSON as they are. See NotebookRequest.cs.
+write_request <- function(request) {
+  columns <- request[["frame"]]$columns
+  if (length(columns) == 0) return(list(charToRaw(write_json(request))))
+  request$frame$columns <- lapply(columns, function(column) column[names(column) != "cells"])
+  c(list(charToRaw(write_json(request)), as.raw(0)), lapply(columns, `[[`, "cells"))
+}
+
+run_program <- function(command, parts, folder) {
   program <- find_program()
   kept <- take_server(program)
-  answer <- if (!is.null(kept)) ask_program(kept, command, text, folder, is_kept = TRUE)
-  answer %||% ask_program(start_server(program), command, text, folder, is_kept = FALSE)
+  answer <- if (!is.null(kept)) ask_program(kept, command, parts, folder, is_kept = TRUE)
+  answer %||% ask_program(start_server(program), command, parts, folder, is_kept = FALSE)
 }
 
 # Returns NULL if a kept program has died before this call began. Only such a call is safe to send again.
-ask_program <- function(server, command, text, folder, is_kept) {
+ask_program <- function(server, command, parts, folder, is_kept) {
   force(server)
   answer <- NULL
   on.exit({
@@ -34,7 +42,7 @@ ask_program <- function(server, command, text, folder, is_kept) {
     release_server(server)
     if (!is.null(stopped)) message(conditionMessage(make_error(stopped$output, 1)))
   })
-  answer <- ask_server(server, command, charToRaw(text), passphrases[[folder]])
+  answer <- ask_server(server, command, parts, passphrases[[folder]])
   if (is_kept && !server$has_begun) NULL else answer
 }
 

@@ -26,7 +26,7 @@ encode_column <- function(name, column) {
   stored <- if (inherits(column, "haven_labelled")) as.vector(unclass(column)) else column
   cells <- if (is_number) as.double(stored) else as.character(stored)
   cells[is.na(column) | is_declared_missing(cells, column)] <- NA
-  if (is_number) return(c(encoded, cells = pack(cells)))
+  if (is_number) return(c(encoded, list(cells = pack(cells))))
   c(encoded, encode_factor(factor(cells)), isSorted = TRUE)
 }
 
@@ -51,7 +51,7 @@ list_value_labels <- function(column) {
   unname(Map(function(value, label) list(value = value, label = label), as.character(codes), names(codes)))
 }
 
-pack <- function(cells) gsub("\n", "", jsonlite::base64_enc(writeBin(cells, raw(), endian = "little")), fixed = TRUE)
+pack <- function(cells) writeBin(cells, raw(), endian = "little")
 
 # Adds the columns hospital and patient. A running number replaces each patient's id.
 assign_roles <- function(data, hospital, patient) {

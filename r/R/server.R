@@ -31,13 +31,14 @@ release_server <- function(server) {
 read_settings <- function(program) list(normalizePath(program), file.mtime(program), Sys.getenv(), Sys.umask())
 
 # Sends a call, shows its progress, and waits for its end. server$has_begun says whether the call may have acted.
-ask_server <- function(server, arguments, request, passphrase = NULL) {
+# parts: the raw vectors that make up the request.
+ask_server <- function(server, arguments, parts, passphrase = NULL) {
   server$has_begun <- FALSE
   server$answer <- NULL
   server$pieces <- character()
   header <- write_json(list(
-    arguments = as.list(unname(arguments)), folder = getwd(), length = length(request), passphrase = passphrase))
-  send(server$process, c(charToRaw(header), charToRaw("\n"), request))
+    arguments = as.list(unname(arguments)), folder = getwd(), length = sum(lengths(parts)), passphrase = passphrase))
+  for (part in c(list(charToRaw(paste0(header, "\n"))), parts)) send(server$process, part)
   receive(server)
 }
 
@@ -59,12 +60,12 @@ stop_server <- function(server) {
 
 # A write takes only what fits into the pipe. If it fails, the program's output says why it has ended early.
 send <- function(process, bytes) {
-  sent <- 0
-  while (sent < length(bytes) && process$is_alive()) {
-    piece <- bytes[(sent + 1):min(sent + 65536, length(bytes))]
-    left <- tryCatch(process$write_input(piece), error = function(e) piece)
-    if (length(left) > 0) Sys.sleep(0.002)
-    sent <- sent + length(piece) - length(left)
+  source <- rawConnection(bytes)
+  on.exit(close(source))
+  piece <- readBin(source, raw(), 65536)
+  while (length(piece) > 0 && process$is_alive()) {
+    piece <- tryCatch(process$write_input(piece), error = function(e) piece)
+    if (length(piece) > 0) Sys.sleep(0.001) else piece <- readBin(source, raw(), 65536)
   }
 }
 

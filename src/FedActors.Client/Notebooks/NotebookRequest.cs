@@ -77,13 +77,17 @@ public sealed record NotebookRequest
     /// <summary>Whether <see cref="Dictionary"/> takes the place of a dictionary that the job gives itself.</summary>
     public bool ReplacesDictionary() => Dictionary is not null && ReadJob(Job).Has(DictionaryFile.Key);
 
+    /// <summary>Reads a request. A zero byte may follow its JSON, and then the cells of the <see cref="Frame"/>, column
+    /// by column. That is several times faster than Base64.</summary>
     /// <exception cref="FaultException">The text is no request. The fault quotes none of it.</exception>
-    public static async Task<NotebookRequest> ReadAsync(Stream json, CancellationToken cancellationToken)
+    public static NotebookRequest Parse(ReadOnlyMemory<byte> bytes)
     {
+        var end = bytes.Span.IndexOf((byte)0);
         try
         {
-            return await JsonSerializer.DeserializeAsync<NotebookRequest>(json, Json, cancellationToken)
-                ?? new NotebookRequest();
+            using var json = new MemoryStream((end < 0 ? bytes : bytes[..end]).ToArray());
+            var request = JsonSerializer.Deserialize<NotebookRequest>(json, Json) ?? new NotebookRequest();
+            return end < 0 ? request : request with { Frame = request.RequireFrame().WithCells(bytes[(end + 1)..]) };
         }
         catch (JsonException e)
         {

@@ -32,6 +32,17 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
     /// <inheritdoc cref="PatientSource.HasOneRowPerPatient"/>
     public bool HasOneRowPerPatient { get; init; }
 
+    /// <summary>The frame with these cells, of which each column takes an equal part, in order.</summary>
+    /// <exception cref="FaultException">The parts are not whole cells.</exception>
+    public DataFrame WithCells(ReadOnlyMemory<byte> cells)
+    {
+        if (Columns.IsDefaultOrEmpty || cells.Length % (Columns.Length * sizeof(double)) != 0)
+            throw CreateLengthFault();
+        var length = cells.Length / Columns.Length;
+        var filled = Columns.Select((column, k) => column with { Cells = cells.Slice(k * length, length).ToArray() });
+        return this with { Columns = [.. filled] };
+    }
+
     /// <summary>The frame with only the chosen columns, unless it is small.</summary>
     /// <param name="choose">Receives the names of all columns.</param>
     public DataFrame Narrow(Func<ImmutableArray<string>, ImmutableArray<string>> choose)
@@ -67,8 +78,7 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
             throw CreateFault(InputFaults.DuplicateName, $"Two columns are named '{duplicate.Key}'.",
                 "Rename one of them. Column names are not case-sensitive.");
         if (Columns.Any(column => column.Cells.Length != first.Cells.Length))
-            throw CreateFault(
-                InputFaults.WrongType, "The columns differ in length.", "Provide one cell for each row.");
+            throw CreateLengthFault();
         return new Table([.. Columns.Select(ToColumn)], first.Cells.Length / sizeof(double)) { UnreadColumns = Unread };
     }
 
@@ -175,6 +185,9 @@ public sealed record DataFrame(ImmutableArray<FrameColumn> Columns)
             return levels[text];
         }
     }
+
+    private static FaultException CreateLengthFault() =>
+        CreateFault(InputFaults.WrongType, "The columns differ in length.", "Provide one cell for each row.");
 
     private static FaultException CreateFault(FaultNumber number, string what, string fix) =>
         new(new Fault(number, what, Where, fix));

@@ -179,21 +179,21 @@ public sealed class HospitalConsole(IRunningHospital hospital, TimeProvider cloc
     {
         var officer = UseFirstFile(request);
         var model = new InboxPage.Model(
-            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, HasRejection, officer.FindOldCopy(),
-            SetupProblem.List(hospital));
+            officer.ListStudies(), officer.ListIncidents().Open, _results.Holds, ListRejecting().Contains,
+            officer.FindOldCopy(), SetupProblem.List(hospital));
         return request.Show<InboxPage>("Inbox", model);
     }
 
     // The page of releases explains a record that cannot be read.
-    private bool HasRejection(string job)
+    private HashSet<string> ListRejecting()
     {
         try
         {
-            return Releases.FindLast(job).HasRejected;
+            return Releases.ListRejectingJobs();
         }
         catch (FaultException)
         {
-            return false;
+            return [];
         }
     }
 

@@ -28,6 +28,8 @@ namespace FedActors.Hospital.Admin.Officer;
 public sealed record StudyReview(
     HospitalNode Node, StudyReader Reader, StudyLog StudyLog, StudyEntry Study, DateTimeOffset Now)
 {
+    private ImmutableArray<MemberKey>? _newKeys;
+
     /// <summary>The snapshot that an approval would take, or has just taken; otherwise null.</summary>
     public SnapshotCandidate? Candidate { get; init; }
 
@@ -121,7 +123,7 @@ public sealed record StudyReview(
         && Policy?.Understates(patients) is not null;
 
     /// <summary>The keys that the members have now, and that the officer has not accepted for this study.</summary>
-    public ImmutableArray<MemberKey> NewKeys => Roster is null ? [] : Study.ListNewKeys(Roster);
+    public ImmutableArray<MemberKey> NewKeys => _newKeys ??= Roster is null ? [] : Study.ListNewKeys(Roster);
 
     /// <summary>Names the <see cref="NewKeys"/>. An officer repeats it to accept exactly these keys.</summary>
     public string NewKeysCode => $"{Digest.Of([.. NewKeys.SelectMany(key => key.Key.ToBytes())])}"[..16];

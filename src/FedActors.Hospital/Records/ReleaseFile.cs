@@ -71,6 +71,16 @@ public sealed class ReleaseFile : IReleaseRecord, IHashChain
         }
     }
 
+    /// <summary>The jobs in which this hospital has rejected a sum, as STUDY.JOB.</summary>
+    public HashSet<string> ListRejectingJobs()
+    {
+        lock (_reading)
+        {
+            Use("read", ReadNewEntries);
+            return [.. _lastByJob.Where(job => job.Value.HasRejected).Select(job => job.Key)];
+        }
+    }
+
     /// <inheritdoc/>
     public ImmutableList<Digest> ReadLinks()
     {

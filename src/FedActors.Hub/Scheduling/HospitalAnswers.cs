@@ -45,6 +45,10 @@ internal sealed class HospitalAnswers
         ? new RequestVerdict(answer.Request, Verdict.Pending, answer.Reason, StudyFaults.OtherRevision)
         : answer;
 
+    public bool IsNewVerdict(RequestVerdict answer) =>
+        Answers.GetValueOrDefault(answer.Request) is not { } known
+        || (known.Verdict, known.Number, known.Revision) != (answer.Verdict, answer.Number, answer.Revision);
+
     public void Forget(Digest request)
     {
         _tooNew.Remove(request);
@@ -58,7 +62,9 @@ internal sealed class HospitalAnswers
     public void Remember(RequestVerdict answer, bool isKept, string version)
     {
         var budget = answer.Budget?.IsWellFormed() == true ? answer.Budget : null;
-        Answers[answer.Request] = answer with { Reason = UntrustedText.Sanitize(answer.Reason), Budget = budget };
+        var isClean = answer.Reason == Answers.GetValueOrDefault(answer.Request)?.Reason;
+        var reason = isClean ? answer.Reason : UntrustedText.Sanitize(answer.Reason);
+        Answers[answer.Request] = answer with { Reason = reason, Budget = budget };
         if (isKept)
             Unknown.Remove(answer.Request);
         if (IsNotUnderstood(answer) && SoftwareVersion.IsEarlier(version))

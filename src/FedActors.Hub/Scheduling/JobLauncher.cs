@@ -51,6 +51,7 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     private int? _publicRounds;
     private bool _hasAttempted;                                                 // since the job last began
     private bool _wasSentBack;                                                  // by its coordinator
+    private bool _awaitsOfficer;                                                // at its last check
     private Fault? _interruption;                                               // by an update
 
     public string Name => name;
@@ -104,6 +105,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     /// there is time to change the job.</summary>
     public void Acknowledge(Peer submitter) => _submitter = submitter;
 
+    /// <summary>A hospital has a new verdict about the job.</summary>
+    public void OnVerdictChanged() => _awaitsOfficer = false;
+
     /// <summary>Asks the hospitals whether they have approved the job. It does not begin on older answers.</summary>
     public void AskHospitals()
     {
@@ -113,11 +117,13 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
     }
 
     /// <summary>Whether this tick concerns the job. A job that its coordinator has sent back to wait lacks hospitals.
-    /// It skips the early ticks until the next regular one, or it could begin and wait without a pause.</summary>
+    /// It skips the early ticks until the next regular one, or it could begin and wait without a pause. So
+    /// does a job that waits for an officer, until a verdict changes: hundreds of them may wait for weeks.</summary>
     public bool TakeTick(bool isEarly)
     {
         _wasSentBack &= isEarly;
-        return !_wasSentBack;
+        _awaitsOfficer &= isEarly && _submitter == Peer.Nobody;
+        return !_wasSentBack && !_awaitsOfficer;
     }
 
     /// <summary>Whether the job can begin now. Ends a job that can never begin.</summary>
@@ -175,8 +181,9 @@ internal sealed class JobLauncher(SchedulerMachine scheduler, string name, bool 
         AnswerSubmitter(obstacle?.Reason ?? Hospitals.DescribeUnapproved());
         if (!isAnswered && Now - _askedAt < ApprovalAnswerTimeout)
             return false;
+        _awaitsOfficer = obstacle is not null && !Hospitals.Approvals.Pending.IsEmpty;
         // An officer or an update may take weeks. Only an absent hospital counts towards the job's timeout.
-        if (obstacle is not null && obstacle.Number != StudyFaults.OtherRevision && Hospitals.Approvals.Pending.IsEmpty)
+        if (obstacle is not null && obstacle.Number != StudyFaults.OtherRevision && !_awaitsOfficer)
             _blockedSince ??= Now;
         else
             _blockedSince = null;

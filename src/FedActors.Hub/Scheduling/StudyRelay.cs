@@ -110,6 +110,8 @@ internal sealed class StudyRelay(SchedulerMachine scheduler)
         var hasRelayed = false;
         foreach (var answer in answered.Answers.Where(answer => requests.ContainsKey(answer.Request)))
         {
+            if (requests[answer.Request] is JobRelayed { Job: var job } && partner.IsNewVerdict(answer))
+                scheduler.Queue[job.Terms.FullName].OnVerdictChanged();
             if (answer.Verdict == Verdict.Unknown)
                 hasRelayed |= Relay(hospital, answer.Request, requests[answer.Request]);
             else if (answered.Number == 0 || answered.Number >= partner.FirstCurrent.GetValueOrDefault(answer.Request))

@@ -221,7 +221,15 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         return result.ToDocument(string.Join('\n', lines));
     }
 
-    private Stream OpenInput() => (terminal as NotebookTerminal)?.Request ?? Console.OpenStandardInput();
+    private async Task<byte[]> ReadInputAsync(string? file, CancellationToken cancellationToken)
+    {
+        if (file is null && terminal is NotebookTerminal notebook)
+            return notebook.Request;
+        await using var input = file is null ? Console.OpenStandardInput() : File.OpenRead(file);
+        using var bytes = new MemoryStream();
+        await input.CopyToAsync(bytes, cancellationToken);
+        return bytes.ToArray();
+    }
 
     private CommandWithExample CreateCommand(string name, string description) =>
         new(name, description, $"fedactors notebook {name} request.json --json") { _request };
@@ -230,9 +238,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var file = parsed.GetValue(_request);
-            await using var json = file is null ? OpenInput() : File.OpenRead(file);
-            var request = await NotebookRequest.ReadAsync(json, cancellationToken);
+            var request = NotebookRequest.Parse(await ReadInputAsync(parsed.GetValue(_request), cancellationToken));
             terminal.WriteResult(isJson: true, await handler(request, parsed, cancellationToken), text: "");
         });
         return command;

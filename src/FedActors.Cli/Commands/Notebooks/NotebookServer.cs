@@ -90,7 +90,6 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
         NotebookPipes.Call call, TextWriter output, CancellationToken cancellationToken)
     {
         using var progress = pipes.OpenProgress();
-        using var request = new MemoryStream(call.Request);
         var streams = terminal with
         {
             Output = Terminal.CreateConsole(output, plain: true, colours: false),
@@ -103,7 +102,8 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
                 Environment.CurrentDirectory = call.Folder;
             _passphrase = call.Passphrase;
             _keys ??= new KeyFiles(() => _passphrase ?? Passphrase.Read(terminal));
-            var commands = new AllCommands(new NotebookTerminal(streams, request, _connection, _keys), SimulateAsync);
+            var notebook = new NotebookTerminal(streams, call.Request, _connection, _keys);
+            var commands = new AllCommands(notebook, SimulateAsync);
             return await commands.RunAsync(call.Arguments, cancellationToken);
         }
         finally

@@ -6,7 +6,7 @@ namespace FedActors.Cli.Commands.Notebooks;
 /// <summary>The terminal of one call that <see cref="NotebookServer"/> runs.</summary>
 internal sealed record NotebookTerminal : Terminal
 {
-    public NotebookTerminal(Terminal streams, Stream request, UserConnection connection, KeyFiles keys)
+    public NotebookTerminal(Terminal streams, byte[] request, UserConnection connection, KeyFiles keys)
         : base(streams)
     {
         Request = request;
@@ -15,7 +15,7 @@ internal sealed record NotebookTerminal : Terminal
     }
 
     /// <summary>Takes the place of standard input.</summary>
-    public Stream Request { get; }
+    public byte[] Request { get; }
 
     /// <summary>A call gets it from earlier calls.</summary>
     public UserConnection Connection { get; }
