@@ -72,6 +72,41 @@ class SimulationTests(unittest.TestCase):
         self.assertEqual(by_argument.json["patients"]["used"], 80)
         self.assertEqual(by_key.name, by_argument.name)
 
+    def test_a_large_frame_sends_only_the_used_columns_and_each_call_sees_its_changes(self) -> None:
+        rows = np.arange(1000)
+        frame = pd.DataFrame({f"unused_{k}": rows + k for k in range(200)})
+        frame = frame.assign(hospital=rows % 3, treated=rows % 2, days=3.0 * (rows % 2) + rows // 2 % 10)
+        study = fa.simulation(frame, out=self.folder)
+
+        with mock.patch.object(fa._frames, "_encode_column", wraps=fa._frames._encode_column) as encode:
+            before = study.glm("days ~ treated")
+        frame.loc[1, "days"] += 500
+        after = study.glm("days ~ treated")
+
+        self.assertEqual([call.args[0] for call in encode.call_args_list], ["hospital", "treated", "days"])
+        self.assertAlmostEqual(before.params["treated"], 3)
+        self.assertAlmostEqual(after.params["treated"], 4)
+        with self.assertRaisesRegex(fa.JobError, "Did you mean 'treated'"):
+            study.glm("days ~ traeted")
+
+    def test_a_large_frame_gives_the_results_of_its_used_columns_alone(self) -> None:
+        draw = np.random.default_rng(1)
+        age, dose = draw.integers(30, 90, 1000), draw.random(1000)
+        small = pd.DataFrame({"hospital": np.arange(1000) % 3, "patient": np.arange(1000), "age": age, "dose": dose})
+        small = small.assign(sick=draw.random(1000) < age / 100, risk=dose / 2)
+        large = pd.concat([small, pd.DataFrame(draw.random((1000, 200))).add_prefix("unused_")], axis="columns")
+
+        def run(frame: pd.DataFrame, out: str) -> list[object]:
+            variables = {"old": {"is": "age >= 60"}}
+            study = fa.simulation(frame, variables=variables, compare=False, out=self.folder / out)
+            model = study.train("sick", inputs=["old", "dose"])
+            results = [model, study.validate(model, compare_with="risk"), study.table_one(["dose"], by="old")]
+            return [result.json["tables"] for result in results]
+
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", fa.JobWarning)
+            self.assertEqual(run(large, "large"), run(small, "small"))
+
     def test_a_further_argument_never_replaces_the_formula(self) -> None:
         with self.assertRaisesRegex(TypeError, "given twice"):
             self.study.train("sick ~ arm", formula="sick ~ 1")

@@ -60,3 +60,19 @@ test_that("an integer64 column keeps its values in a session that has not loaded
 
   expect_equal(coef(fit), coef(glm(fell ~ year, binomial, plain, epsilon = 1e-14)), tolerance = 1e-5)
 })
+
+test_that("a large frame sends only the used columns, and a changed frame gives a new result", {
+  rows <- 0:999
+  large <- data.frame(hospital = rows %% 3, treated = rows %% 2, days = 3 * (rows %% 2) + rows %/% 2 %% 10,
+                      unused = outer(rows, 1:200, `+`))
+  out <- tempfile()
+  fit <- function(data) suppressMessages(fa_glm(days ~ treated, gaussian, fa_simulation(data, out = out)))
+
+  before <- fit(large)
+  large$unused.1 <- 0
+  expect_equal(fit(large)$name, before$name)
+  large$days[2] <- large$days[2] + 500
+
+  expect_equal(coef(before)[["treated"]], 3)
+  expect_equal(coef(fit(large))[["treated"]], 4)
+})

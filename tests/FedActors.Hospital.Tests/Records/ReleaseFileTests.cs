@@ -50,8 +50,10 @@ public sealed class ReleaseFileTests : IDisposable
     public void A_change_of_any_byte_is_found()
     {
         Fill(2);
+        var head = Record.Verify(_ => { });
         foreach (var path in (string[])[Record.LinesPath, Record.HeadPath])
         {
+            Assert.That(Record.IsUnchangedUpTo(head), Is.True);
             var sound = File.ReadAllBytes(path);
             for (var at = 0; at < sound.Length; at++)
             {
@@ -59,6 +61,7 @@ public sealed class ReleaseFileTests : IDisposable
                 changed[at] ^= 1;
                 File.WriteAllBytes(path, changed);
                 AssertDamaged(() => ReadAll());
+                AssertDamaged(() => Record.Verify(_ => { }, after: Record.IsUnchangedUpTo(head) ? head : default));
             }
             File.WriteAllBytes(path, sound);
         }

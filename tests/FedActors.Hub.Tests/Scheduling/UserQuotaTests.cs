@@ -5,6 +5,8 @@ using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
 
+[NonParallelizable]
+[CappedCost]
 public sealed class UserQuotaTests
 {
     private static readonly DateTimeOffset Now = new(2026, 11, 24, 12, 0, 0, TimeSpan.Zero);

@@ -15,6 +15,23 @@ public class SigningKeyTests
     private const string S = "F7CB1C942D657C41D436C7A1B6E29F65F3E900DBB9AFF4064DC4AB2F843ACDA8";
 
     [Test]
+    public void A_stored_signature_is_verified_once_and_counts_only_for_its_own_key_and_statement()
+    {
+        using var key = SigningKey.Create(SecureRandomSource.Instance);
+        using var other = SigningKey.Create(SecureRandomSource.Instance);
+        var statement = Digest.Of("job"u8);
+        var signature = key.Sign(statement);
+        var reread = SigningPublicKey.Of(key.Public.Point);
+
+        Assert.That(key.Public.VerifyOnce(statement, signature), Is.True);
+        Assert.That(reread.VerifyOnce(statement, new Signature(signature.Span)), Is.True);
+        Assert.That((key.Public.Verifications, reread.Verifications), Is.EqualTo((1, 0)));
+        Assert.That(key.Public.VerifyOnce(Digest.Of("jog"u8), signature), Is.False);
+        Assert.That(key.Public.VerifyOnce(statement, other.Sign(statement)), Is.False);
+        Assert.That(other.Public.VerifyOnce(statement, signature), Is.False);
+    }
+
+    [Test]
     public void The_signature_of_RFC_6979_verifies()
     {
         Assert.That(SigningPublicKey.TryParse(Convert.FromHexString(PublicX + PublicY), out var key), Is.True);
