@@ -100,7 +100,12 @@ class SimulationTests(unittest.TestCase):
             variables = {"old": {"is": "age >= 60"}}
             study = fa.simulation(frame, variables=variables, compare=False, out=self.folder / out)
             model = study.train("sick", inputs=["old", "dose"])
-            results = [model, study.validate(model, compare_with="risk"), study.table_one(["dose"], by="old")]
+            results = [
+                model,
+                study.validate(model, compare_with="risk"),
+                study.validate(prediction="risk", target="sick", compare_with=model),
+                study.table_one(["dose"], by="old"),
+            ]
             return [result.json["tables"] for result in results]
 
         with warnings.catch_warnings():

@@ -20,7 +20,7 @@ public static class MentionedColumns
     {
         var definitions = job.Settings.Variables.SelectMany(variable => (string[])[variable.Name, variable.Is]);
         var texts = ListTexts(job.Settings.Own).Concat(job.Conditions).Concat(definitions);
-        return texts.SelectMany(text => ExpressionText.ListNames(text).Append(text))
+        return texts.SelectMany(text => ExpressionText.ListNames(text).Append(text)).Where(word => word.Length > 0)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
@@ -58,9 +58,22 @@ public static class MentionedColumns
 
     private static IEnumerable<string> ListTexts(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.String => [value.GetString()!],
+        JsonValueKind.String => ListTexts(value.GetString()!),
         JsonValueKind.Array => value.EnumerateArray().SelectMany(ListTexts),
         JsonValueKind.Object => value.EnumerateObject().SelectMany(entry => ListTexts(entry.Value)),
         _ => [],
     };
+
+    // The description of a finished model is JSON within a text.
+    private static IEnumerable<string> ListTexts(string text)
+    {
+        try
+        {
+            return text.StartsWith('{') ? ListTexts(JsonElement.Parse(text)) : [text];
+        }
+        catch (JsonException)
+        {
+            return [text];
+        }
+    }
 }
