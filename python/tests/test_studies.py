@@ -80,7 +80,7 @@ class SimulationTests(unittest.TestCase):
 
         with mock.patch.object(fa._frames, "_encode_column", wraps=fa._frames._encode_column) as encode:
             before = study.glm("days ~ treated")
-        frame.loc[1, "days"] += 500
+        frame.loc[frame.treated == 1, "days"] += 1
         after = study.glm("days ~ treated")
 
         self.assertEqual([call.args[0] for call in encode.call_args_list], ["hospital", "treated", "days"])

@@ -71,7 +71,7 @@ test_that("a large frame sends only the used columns, and a changed frame gives 
   before <- fit(large)
   large$unused.1 <- 0
   expect_equal(fit(large)$name, before$name)
-  large$days[2] <- large$days[2] + 500
+  large$days <- large$days + large$treated
 
   expect_equal(coef(before)[["treated"]], 3)
   expect_equal(coef(fit(large))[["treated"]], 4)
