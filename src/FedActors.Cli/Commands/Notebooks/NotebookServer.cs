@@ -22,6 +22,10 @@ namespace FedActors.Cli.Commands.Notebooks;
 internal sealed class NotebookServer(Terminal terminal, Simulate simulate, NotebookPipes pipes) : IDisposable
 {
     private const long MaxIdleBytes = 512L << 20;
+    private const int MaxCollections = 3;
+
+    // The threads of a finished call refer to its patients for a moment longer.
+    private static readonly TimeSpan TimeToUnwind = TimeSpan.FromMilliseconds(30);
 
     // A long computation may ignore its cancellation.
     private static readonly TimeSpan TimeToStop = TimeSpan.FromSeconds(5);
@@ -73,16 +77,19 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
 
         var exitCode = await running;
         var isClean = !isStopped && exitCode != (int)ExitCode.Failed && !_hasUnfinishedTraining;
-        var stays = isClean && !cancellationToken.IsCancellationRequested && TryShrink();
+        var stays = isClean && !cancellationToken.IsCancellationRequested && await TryShrinkAsync();
         pipes.Answer(exitCode, output.ToString(), stays);
         return stays;
     }
 
     // Returns whether the program is small enough to stay. Most memory of a large call is garbage by now.
-    private static bool TryShrink()
+    private async Task<bool> TryShrinkAsync()
     {
-        if (Environment.WorkingSet > MaxIdleBytes)
+        for (var pass = 0; pass < MaxCollections && Environment.WorkingSet > MaxIdleBytes; pass++)
+        {
+            await Task.Delay(TimeToUnwind, terminal.Clock);
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        }
         return Environment.WorkingSet <= MaxIdleBytes;
     }
 
