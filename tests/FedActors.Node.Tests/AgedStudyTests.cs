@@ -4,7 +4,6 @@ using FedActors.Core.Studies;
 using FedActors.Hospital.Admin.Officer;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Records;
-using FedActors.Protocol.Studies;
 
 namespace FedActors.Node.Tests;
 
@@ -28,7 +27,7 @@ public sealed class AgedStudyTests : OfficerFixture
         Assert.That(opened, Is.EqualTo(Waiting));
         var listed = ApprovalPage.Create(Review(), maxJobs: 3).Sections
             .Single(section => section.Heading == "Jobs at this hospital");
-        Assert.That(listed.Facts.Count(), Is.EqualTo(3));
+        Assert.That(listed.Facts, Has.Length.EqualTo(3));
 
         StudyReview Review() =>
             new(Node, reader, studyLog, studyLog.FindStudy("trial")!, Now) { Limits = review.Limits };

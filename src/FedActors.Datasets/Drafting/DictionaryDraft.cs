@@ -42,8 +42,8 @@ public static class DictionaryDraft
             || nonMissing >= MinRowsForCardinalityCheck && 2 * column.DistinctValues.Length > nonMissing)
             return Invariant(
                 $"'{column.Name}' has {column.DistinctValues.Length:#,0} distinct text values, which suggests ")
-                + Invariant($"names, ids or numbers with units. A drafted category has at most {MaxLevels:#,0} values, ")
-                + "and one for every two rows. Convert or group them in the query, or declare the column in a "
+                + Invariant($"names, ids or numbers with units. A drafted category has at most {MaxLevels:#,0} ")
+                + "values, and one for every two rows. Convert or group them in the query, or declare the column in a "
                 + "dictionary.";
         return null;
     }

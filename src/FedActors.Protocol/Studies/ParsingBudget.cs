@@ -56,7 +56,8 @@ public sealed class ParsingBudget(ParsingLimit limit)
     public static void ReserveList(double items)
     {
         if (items > ParsingLimit.Items)
-            throw Refuse(Invariant($"A list, such as of levels or terms, has more than {ParsingLimit.Items:#,0} items."));
+            throw Refuse(
+                Invariant($"A list, such as of levels or terms, has more than {ParsingLimit.Items:#,0} items."));
         Reserve(items * items);
     }
 

@@ -223,8 +223,10 @@ public sealed class AccessLevelText(StudyPlan plan, ImmutableArray<StudyJob> job
                     + (AllowsUnseenNetworks ? "network and initial weights." : "initial weights."));
         if (MayShowHospitals)
             yield return CreateRisk(
-                "BY HOSPITAL", ListJobNames(job => job.LimitsWithoutNoise.ShowsHospitals), DescribePerHospitalResults());
-        if (ListJobNames(job => !job.HasNoise && job.LimitsWithoutNoise.MaxCells > RiskyResultSize) is [_, ..] largeJobs)
+                "BY HOSPITAL", ListJobNames(job => job.LimitsWithoutNoise.ShowsHospitals),
+                DescribePerHospitalResults());
+        if (ListJobNames(job => !job.HasNoise && job.LimitsWithoutNoise.MaxCells > RiskyResultSize)
+            is [_, ..] largeJobs)
             yield return CreateRisk("LARGE RESULTS", largeJobs,
                 Invariant(
                     $"A result can have more than {RiskyResultSize:#,0} exact figures. Hundreds of coefficients, or a ")
