@@ -1,10 +1,17 @@
 # Translates between data frames and the program.
 
+max_cells_read_whole <- 200000 # see DataFrame.cs
+
 # A column of lists, or a matrix with several columns, is left out.
-encode_frame <- function(data) {
+# choose: receives the names of a large frame's columns, and returns those to read.
+encode_frame <- function(data, choose = identity) {
   require_frame(data)
   is_plain <- vapply(data, function(column) NCOL(column) == 1 && (is.atomic(column) || inherits(column, "POSIXlt")), NA)
-  list(columns = unname(Map(encode_column, names(data)[is_plain], as.list(data)[is_plain])))
+  plain <- names(data)[is_plain]
+  is_large <- as.double(nrow(data)) * length(plain) > max_cells_read_whole
+  is_read <- if (is_large) plain %in% choose(plain) else rep(TRUE, length(plain))
+  columns <- Map(encode_column, plain[is_read], as.list(data)[is_plain][is_read])
+  list(columns = unname(columns), unread = as.list(plain[!is_read]))
 }
 
 encode_column <- function(name, column) {
@@ -19,7 +26,7 @@ encode_column <- function(name, column) {
   stored <- if (inherits(column, "haven_labelled")) as.vector(unclass(column)) else column
   cells <- if (is_number) as.double(stored) else as.character(stored)
   cells[is.na(column) | is_declared_missing(cells, column)] <- NA
-  if (is_number) return(c(encoded, cells = pack(cells)))
+  if (is_number) return(c(encoded, list(cells = pack(cells))))
   c(encoded, encode_factor(factor(cells)), isSorted = TRUE)
 }
 
@@ -44,7 +51,7 @@ list_value_labels <- function(column) {
   unname(Map(function(value, label) list(value = value, label = label), as.character(codes), names(codes)))
 }
 
-pack <- function(cells) gsub("\n", "", jsonlite::base64_enc(writeBin(cells, raw(), endian = "little")), fixed = TRUE)
+pack <- function(cells) writeBin(cells, raw(), endian = "little")
 
 # Adds the columns hospital and patient. A running number replaces each patient's id.
 assign_roles <- function(data, hospital, patient) {

@@ -33,6 +33,9 @@ public sealed record NotebookRequest
     /// <summary>The patients of a simulation or a prediction.</summary>
     public DataFrame? Frame { get; init; }
 
+    /// <summary>For <c>columns</c>: the names of a data frame's columns.</summary>
+    public ImmutableArray<string> Columns { get; init; } = [];
+
     /// <inheritdoc cref="DataFrame.Folder"/>
     public string? Files { get; init; }
 
@@ -74,13 +77,17 @@ public sealed record NotebookRequest
     /// <summary>Whether <see cref="Dictionary"/> takes the place of a dictionary that the job gives itself.</summary>
     public bool ReplacesDictionary() => Dictionary is not null && ReadJob(Job).Has(DictionaryFile.Key);
 
+    /// <summary>Reads a request. A zero byte may follow its JSON, and then the cells of the <see cref="Frame"/>, column
+    /// by column. That is several times faster than Base64.</summary>
     /// <exception cref="FaultException">The text is no request. The fault quotes none of it.</exception>
-    public static async Task<NotebookRequest> ReadAsync(Stream json, CancellationToken cancellationToken)
+    public static NotebookRequest Parse(ReadOnlyMemory<byte> bytes)
     {
+        var end = bytes.Span.IndexOf((byte)0);
         try
         {
-            return await JsonSerializer.DeserializeAsync<NotebookRequest>(json, Json, cancellationToken)
-                ?? new NotebookRequest();
+            using var json = new MemoryStream((end < 0 ? bytes : bytes[..end]).ToArray());
+            var request = JsonSerializer.Deserialize<NotebookRequest>(json, Json) ?? new NotebookRequest();
+            return end < 0 ? request : request with { Frame = request.RequireFrame().WithCells(bytes[(end + 1)..]) };
         }
         catch (JsonException e)
         {
@@ -98,6 +105,11 @@ public sealed record NotebookRequest
             return job.Set(JobFile.DraftKey, HoconWriter.FormatValue(entries));
         return job.Set(DictionaryFile.Key, HoconWriter.FormatValue(DictionaryFile.Describe(ReadDictionary().Entries)));
     }
+
+    /// <summary>Those of the <see cref="Columns"/> that a simulation of the job needs.</summary>
+    /// <exception cref="FaultException">The job has faults.</exception>
+    public ImmutableArray<string> ChooseColumns() =>
+        MentionedColumns.Choose(ReadJob().Rename(ContentBasedName.None).Open(ReadDefinitions()), Columns);
 
     /// <summary>A study that has only the variables and populations of this request.</summary>
     /// <exception cref="FaultException">A definition has faults.</exception>

@@ -39,7 +39,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         new("notebook", "Serves the packages for Python and R. See docs/research/python-and-r.md.")
     {
         CreateRun(), CreatePropose(), CreateWrite(), CreateReport(), CreatePredict(), CreateAdapt(), CreateDictionary(),
-        CreateMock(), CreateTerms(), CreateServe(),
+        CreateMock(), CreateTerms(), CreateColumns(), CreateServe(),
     };
 
     private CommandWithExample CreateServe()
@@ -180,6 +180,10 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         });
     }
 
+    private CommandWithExample CreateColumns() => WithHandler(
+        CreateCommand("columns", "Lists the columns of a data frame that a job needs, so that no other is sent."),
+        (request, _, _) => Task.FromResult<object>(new { Columns = request.ChooseColumns() }));
+
     private CommandWithExample CreateMock()
     {
         var command = CreateCommand("mock", "Generates a synthetic data frame from a dictionary.");
@@ -217,7 +221,15 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
         return result.ToDocument(string.Join('\n', lines));
     }
 
-    private Stream OpenInput() => (terminal as NotebookTerminal)?.Request ?? Console.OpenStandardInput();
+    private async Task<byte[]> ReadInputAsync(string? file, CancellationToken cancellationToken)
+    {
+        if (file is null && terminal is NotebookTerminal notebook)
+            return notebook.Request;
+        await using var input = file is null ? Console.OpenStandardInput() : File.OpenRead(file);
+        using var bytes = new MemoryStream();
+        await input.CopyToAsync(bytes, cancellationToken);
+        return bytes.ToArray();
+    }
 
     private CommandWithExample CreateCommand(string name, string description) =>
         new(name, description, $"fedactors notebook {name} request.json --json") { _request };
@@ -226,9 +238,7 @@ internal sealed class NotebookCommands(Terminal terminal, Simulate simulate)
     {
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var file = parsed.GetValue(_request);
-            await using var json = file is null ? OpenInput() : File.OpenRead(file);
-            var request = await NotebookRequest.ReadAsync(json, cancellationToken);
+            var request = NotebookRequest.Parse(await ReadInputAsync(parsed.GetValue(_request), cancellationToken));
             terminal.WriteResult(isJson: true, await handler(request, parsed, cancellationToken), text: "");
         });
         return command;

@@ -17,11 +17,15 @@ namespace FedActors.Cli.Commands.Notebooks;
 /// only compiled code, decrypted keys and the connection to the hub.
 /// </summary>
 /// <remarks>The program stays only if a call has left nothing behind. An interruption, an unexpected error or a failed
-/// training can leave threads that still work on patients. A large call leaves memory. The program then ends, and
-/// the package starts another for its next call.</remarks>
+/// training can leave threads that still work on patients. A large call can leave memory. The program then ends,
+/// and the package starts another for its next call.</remarks>
 internal sealed class NotebookServer(Terminal terminal, Simulate simulate, NotebookPipes pipes) : IDisposable
 {
     private const long MaxIdleBytes = 512L << 20;
+    private const int MaxCollections = 3;
+
+    // The threads of a finished call refer to its patients for a moment longer.
+    private static readonly TimeSpan TimeToUnwind = TimeSpan.FromMilliseconds(30);
 
     // A long computation may ignore its cancellation.
     private static readonly TimeSpan TimeToStop = TimeSpan.FromSeconds(5);
@@ -73,16 +77,26 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
 
         var exitCode = await running;
         var isClean = !isStopped && exitCode != (int)ExitCode.Failed && !_hasUnfinishedTraining;
-        var stays = isClean && !cancellationToken.IsCancellationRequested && Environment.WorkingSet <= MaxIdleBytes;
+        var stays = isClean && !cancellationToken.IsCancellationRequested && await TryShrinkAsync();
         pipes.Answer(exitCode, output.ToString(), stays);
         return stays;
+    }
+
+    // Returns whether the program is small enough to stay. Most memory of a large call is garbage by now.
+    private async Task<bool> TryShrinkAsync()
+    {
+        for (var pass = 0; pass < MaxCollections && Environment.WorkingSet > MaxIdleBytes; pass++)
+        {
+            await Task.Delay(TimeToUnwind, terminal.Clock);
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        }
+        return Environment.WorkingSet <= MaxIdleBytes;
     }
 
     private async Task<int> RunCommandAsync(
         NotebookPipes.Call call, TextWriter output, CancellationToken cancellationToken)
     {
         using var progress = pipes.OpenProgress();
-        using var request = new MemoryStream(call.Request);
         var streams = terminal with
         {
             Output = Terminal.CreateConsole(output, plain: true, colours: false),
@@ -95,7 +109,8 @@ internal sealed class NotebookServer(Terminal terminal, Simulate simulate, Noteb
                 Environment.CurrentDirectory = call.Folder;
             _passphrase = call.Passphrase;
             _keys ??= new KeyFiles(() => _passphrase ?? Passphrase.Read(terminal));
-            var commands = new AllCommands(new NotebookTerminal(streams, request, _connection, _keys), SimulateAsync);
+            var notebook = new NotebookTerminal(streams, call.Request, _connection, _keys);
+            var commands = new AllCommands(notebook, SimulateAsync);
             return await commands.RunAsync(call.Arguments, cancellationToken);
         }
         finally
