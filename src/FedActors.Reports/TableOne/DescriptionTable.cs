@@ -10,6 +10,7 @@ internal sealed class DescriptionTable
     private readonly JobResult _result;
     private readonly PatientsRow _patients;
     private readonly ILookup<string, PatientsRow> _byColumn;
+    private readonly ILookup<string, DifferenceRow> _differences;
     private readonly TableOneRows _rows;
 
     private DescriptionTable(JobResult result)
@@ -17,6 +18,7 @@ internal sealed class DescriptionTable
         _result = result;
         _rows = new TableOneRows(result.FormatCount);
         _byColumn = PatientsRow.Table.Read(result).ToLookup(row => row.Column);
+        _differences = DifferenceRow.Table.Read(result).ToLookup(row => row.Column);
         _patients = _byColumn[""].Single();
     }
 
@@ -114,11 +116,7 @@ internal sealed class DescriptionTable
         }
     }
 
-    private string FormatSmd(string column)
-    {
-        var row = DifferenceRow.Table.Read(_result).FirstOrDefault(row => row.Column == column);
-        return ResultText.ThreeDecimals(row?.Smd);
-    }
+    private string FormatSmd(string column) => ResultText.ThreeDecimals(_differences[column].FirstOrDefault()?.Smd);
 
     private IEnumerable<CountAndShare> ReadProportions(string column, string value) =>
         Read(column, "patients", value)

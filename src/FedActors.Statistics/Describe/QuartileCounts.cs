@@ -35,11 +35,15 @@ public sealed record QuartileCounts(Histogram Bins, double Centre)
     /// <param name="counts">The group's patients in each bin.</param>
     public static QuartileCounts Refine(Histogram coarse, ImmutableArray<long> counts, double centre)
     {
-        var ranks = QuantileLevels.Select(share => share * (counts.Sum() - 1)).SelectMany(ListNeighbours);
-        var bins = ranks.Select(rank => FindBin([.. counts.Select(count => (double)count)], rank).Bin).Distinct();
-        var edges = bins.Where(bin => bin > 0 && bin < coarse.Edges.Length)
-            .SelectMany(bin => Divide(coarse.Edges[bin - 1], coarse.Edges[bin]));
-        return new QuartileCounts(new Histogram([.. edges.Append(coarse.Edges[0]).Distinct().Order()]), centre);
+        double[] all = [.. counts.Select(count => (double)count)];
+        var ranks = QuantileLevels.Select(share => share * (all.Sum() - 1)).SelectMany(ListNeighbours);
+        List<double> edges = [coarse.Edges[0]];
+        foreach (var bin in ranks.Select(rank => FindBin(all, rank).Bin).Distinct().Order())
+        {
+            if (bin > 0 && bin < coarse.Edges.Length)
+                Divide(coarse.Edges[bin - 1], coarse.Edges[bin], edges);
+        }
+        return new QuartileCounts(new Histogram([.. edges]), centre);
     }
 
     public double[] Count(double[] values) => [.. MomentSums.Sum(values, Centre), .. Bins.Count(values)];
@@ -67,17 +71,30 @@ public sealed record QuartileCounts(Histogram Bins, double Centre)
     }
 
     // Each round number in the range gets a bin of its own, because measurements are written with few digits.
-    private static IEnumerable<double> Divide(double from, double to)
+    private static void Divide(double from, double to, List<double> edges)
     {
         var exponent = -15;
         while (exponent < 22 && PortableMath.Raise(10, exponent) * MaxParts < to - from)
             exponent++;
         var power = PortableMath.Raise(10, Math.Abs(exponent));
         var first = Math.Floor(exponent < 0 ? from * power : from / power);
-        var numbers = Enumerable.Range(0, MaxParts + 2)
-            .Select(k => exponent < 0 ? (first + k) / power : (first + k) * power)
-            .Where(number => number >= from && number < to);
-        return numbers.SelectMany(number => (double[])[number, Math.BitIncrement(number)]).Append(from).Append(to);
+        Append(from);
+        for (var k = 0; k < MaxParts + 2; k++)
+        {
+            var number = exponent < 0 ? (first + k) / power : (first + k) * power;
+            if (number < from || number >= to)
+                continue;
+            Append(number);
+            Append(Math.BitIncrement(number));
+        }
+        Append(to);
+
+        // The edges come in their order, but some come twice.
+        void Append(double edge)
+        {
+            if (edge > edges[^1])
+                edges.Add(edge);
+        }
     }
 
     private (double Value, double Error) Interpolate(double[] counts, double rank)
