@@ -91,8 +91,8 @@ internal sealed class JobArchive(string journal, ReactionBuilder effects)
         _importers[wanted.Hospital] = wanted.Id;
         if (isAsking)
             return;
-        _holders =
-            new(job.Holders.Intersect(generation.Members).Where(hospital => hospitals.ExplainAbsence(hospital) is null));
+        var holders = job.Holders.Intersect(generation.Members);
+        _holders = new(holders.Where(hospital => hospitals.ExplainAbsence(hospital) is null));
         AskNextHolder(wanted.Id, generation);
     }
 

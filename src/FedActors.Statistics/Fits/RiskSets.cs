@@ -3,7 +3,7 @@
 //      of these events with the weight 1 - k/d. The two sums below multiply by this matrix of weights, from each side.
 //      With Breslow's method, these rows have the weight 1.
 //  Competing:  a row with a competing event stays at risk. Its weight is a factor of the row times one of the event,
-//            so one running sum serves all such rows (Kawaguchi, Shen, Suchard, Li, J. Comput. Graph. Stat. 2021;30:685).
+//            so one running sum serves all such rows (Kawaguchi et al., J. Comput. Graph. Stat. 2021;30:685).
 //  Source:   Efron, J. Am. Stat. Assoc. 1977;72:557; Therneau, Grambsch, "Modeling Survival Data", 2000, 3.3 and 3.7.
 //  Error:    no row is ever subtracted from a sum, because a large hazard would erase the small ones. Rows that enter
 //            late use a segment tree instead.
@@ -34,7 +34,8 @@ internal sealed class RiskSets
         _hasEntries = !outcomes.Entries.IsEmpty;
         Rows = rows;
         if (outcomes.Competing is var (isCompeting, followed))
-            _competing = new(Array.ConvertAll(rows, row => isCompeting[row]), Array.ConvertAll(rows, row => followed[row]));
+            _competing = new CompetingEvents(
+                Array.ConvertAll(rows, row => isCompeting[row]), Array.ConvertAll(rows, row => followed[row]));
         _atRisk = new EventRange[rows.Length];
         var times = outcomes.Times;
         var tieTimes = new List<double>();

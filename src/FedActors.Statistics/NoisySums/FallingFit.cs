@@ -1,6 +1,6 @@
 //  Making a noisy curve fall
 //      Neighbours that rise are pooled into their mean, until none does. Each point counts with the inverse of its
-//      variance. So the end of a curve, where few patients remain and the noise is large, cannot move its precise start.
+//      variance. So the end of a curve, where few patients remain and the noise is large, cannot move its start.
 //  Source:   isotonic regression; Ayer, Brunk, Ewing, Reid, Silverman, Ann. Math. Stat. 1955;26:641.
 
 namespace FedActors.Statistics.NoisySums;

@@ -57,9 +57,13 @@ internal sealed class GridCount
         var all = state.Find<TimeRanges>()!.All;
         foreach (var (series, counts) in Plan(state).Zip(totals.Chunk(_points)))
         {
-            var found = counts.Index().Where(point => point.Item > 0).Select(point =>
-                new TimeRange(series.Series, GetTick(point.Index), GetTick(point.Index)) { Patients = (long)point.Item })
-                .ToList();
+            List<TimeRange> found =
+            [
+                .. from point in counts.Index()
+                   where point.Item > 0
+                   let tick = GetTick(point.Index)
+                   select new TimeRange(series.Series, tick, tick) { Patients = (long)point.Item },
+            ];
             if (found.Sum(range => range.Patients) != series.Patients || all.Length + found.Count > maxRanges)
                 return state.With(new TimeRanges(all)).With(new OffGrid());
             var place = all.IndexOf(series);

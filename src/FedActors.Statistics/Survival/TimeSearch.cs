@@ -61,7 +61,9 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
     {
         if (_grid.Plan(state) is [_, ..] series)
             return Ask(_grid.GetLength(series), patients => _grid.Count(series, patients));
-        return state.Sums < Limits.MaxRounds && Plan(state) is { } division ? Ask(division.Length, division.Count) : null;
+        if (state.Sums >= Limits.MaxRounds || Plan(state) is not { } division)
+            return null;
+        return Ask(division.Length, division.Count);
     }
 
     public AnalysisState Update(AnalysisState state, DecryptedSum sum) => _grid.Plan(state).Count > 0
@@ -72,7 +74,8 @@ internal sealed class TimeSearch(SurvivalJob survival) : IAnalysis
 
     // A step and its update need the same division, which takes longer than the sum.
     private static TimeRanges.Division? Plan(AnalysisState state) => Divisions.GetValue(
-        state.Find<TimeRanges>()!, ranges => ranges.All.Length <= MaxExactTimes ? ranges.Divide(MaxVectorLength) : null);
+        state.Find<TimeRanges>()!,
+        ranges => ranges.All.Length <= MaxExactTimes ? ranges.Divide(MaxVectorLength) : null);
 
     private SumStep Ask(int length, Func<IEnumerable<TimedPatient>, double[]> count) =>
         new("curves", survival.Context, TableQuestion.AskForCounts(length, patients =>

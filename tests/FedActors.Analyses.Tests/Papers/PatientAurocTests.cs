@@ -103,7 +103,8 @@ public sealed class PatientAurocTests
     {
         var query = FormattableString.Invariant($"""
             SELECT 'h' || patient % 3 AS hospital, patient, (patient % 7 < 3) != ({flipped}) AS sick,
-              md5_number_lower(patient || '-' || tile) % 1000 / 250 - 2 + (patient % 7 < 3)::INT * {1.8 / Math.Sqrt(tiles)} AS x
+              md5_number_lower(patient || '-' || tile) % 1000 / 250 - 2
+                + (patient % 7 < 3)::INT * {1.8 / Math.Sqrt(tiles)} AS x
             FROM range(900) patients(patient), range({tiles}) tiles(tile)
             """);
         return $$"""

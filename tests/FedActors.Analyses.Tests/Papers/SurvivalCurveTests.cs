@@ -46,8 +46,8 @@ public sealed class SurvivalCurveTests
     [TestCase(0.5)]
     public async Task Times_on_the_grid_need_one_sum_for_any_number_of_patients(double step)
     {
-        var dictionary = FormattableString.Invariant(
-            $"dictionary {{ days {{ type = number, minimum = 0, maximum = 4000, step = {step} }}, died.type = boolean }}");
+        var dictionary = "dictionary { died.type = boolean, days { type = number, minimum = 0, maximum = 4000, "
+            + FormattableString.Invariant($"step = {step} }} }}");
 
         foreach (var patients in (int[])[600, 6000])
         {

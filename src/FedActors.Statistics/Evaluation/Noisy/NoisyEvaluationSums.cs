@@ -145,8 +145,9 @@ public sealed class NoisyEvaluationSums(
         var left = Limits.MaxRounds - state.Sums;
         if (test.Predictions > 1)
             return left <= DifferenceSums ? Purpose.Differences : Purpose.Metrics;
+        var hasServedRows = progress.Metrics is not null && left <= (Limits.MaxRounds - 1) / 2;
         if (progress.PatientScale is not null)
-            return progress.Metrics is null || left > (Limits.MaxRounds - 1) / 2 ? Purpose.Metrics : Purpose.PatientRanks;
+            return hasServedRows ? Purpose.PatientRanks : Purpose.Metrics;
         if (test.ByPatient is { IsNeeded: true } && left >= MinSumsForPatients)
             return Purpose.PatientQuantiles;
         return left <= Limits.MaxRounds / 3 && test.NeedsInfluences ? Purpose.Influences : Purpose.Metrics;

@@ -2,7 +2,8 @@
 //      The sums that find the quantiles of the risks also count the patients with several rows: those with one outcome,
 //      and those with both. If only the first kind stands out from the noise, one sum finds the quantiles of the
 //      patients' mean risks, and half of the remaining sums add a RankTable of these.
-//  Sensitivity:  a patient adds at most 1 to one cell, or one row's vector to the table. Their weights add up to at most 1.
+//  Sensitivity:  a patient's weights add up to at most 1. They add that weight to one cell, or one row's vector to the
+//            table. In the first sums, the squares of their two shares add up to 1.
 
 using FedActors.Core.Results;
 using FedActors.Statistics.Evaluation.NoisyRanks;
