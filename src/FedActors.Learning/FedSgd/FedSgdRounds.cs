@@ -39,7 +39,7 @@ internal sealed class FedSgdRounds(TrainingPlan plan, Func<AnalysisState, Traini
             return result;
         var cut = sent.Cut == 0 ? "None" : $"{NumberText.Of(100.0 * sent.Cut / sent.Values, 2)}%";
         return result.Explain($"Gradients were scaled by their earlier sizes and rounded at random to {sent.Bits} "
-            + $"bits. {cut} of the values exceeded their range and were clipped.");
+            + $"bits. {cut} of the values had to be clipped to their range.");
     }
 
     /// <param name="Cut">The values that exceeded their range.</param>

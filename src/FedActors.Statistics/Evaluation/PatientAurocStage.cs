@@ -12,6 +12,10 @@ namespace FedActors.Statistics.Evaluation;
 /// <param name="modelIn">Gives the model to evaluate.</param>
 public sealed class PatientAurocStage(JobContext job, Func<AnalysisState, EvaluatedModel> modelIn) : IAnalysis
 {
+    /// <summary>Tells a reader why the figure is missing.</summary>
+    internal const string MixedOutcomes =
+        "At least one patient has rows with different outcomes, so there is no AUROC over patients.";
+
     private const int MixedOffset = 0, SumVectorOffset = 1;
 
     public AnalysisLimits Limits { get; } = new(MaxRounds: 2);
@@ -42,6 +46,8 @@ public sealed class PatientAurocStage(JobContext job, Func<AnalysisState, Evalua
 
     public JobResult Finish(AnalysisState state, JobResult result)
     {
+        if (state.Find<PatientSums>() is { Mixed: > 0 })
+            return result.Explain($"{MixedOutcomes} The metrics count rows.");
         if (state.Find<PatientSums>() is not { Measures: { } measures } sums || result.Metrics is not { } metrics)
             return result;
         var evaluator = CreateQuestion(state).Evaluator;

@@ -109,7 +109,7 @@ internal sealed class LifeTable
     /// <param name="LaterSquares">The squared weights of the patients who stay.</param>
     private sealed record Moment(double Time, double[] Leaving, double[] Squares, double AtRisk, double LaterSquares)
     {
-        public double Hazard { get; } = Leaving[1..].Sum() / AtRisk;
+        public double Hazard { get; } = Leaving.Skip(1).Sum() / AtRisk;
     }
 
     // Follows the survival through time, and a total to which it adds: an incidence, or an area.

@@ -89,10 +89,27 @@ internal sealed class NoisyCurve
         }
     }
 
-    /// <summary>The area under the survival curve; null if the curve ends earlier.</summary>
-    public NoisyNumber? Integrate(double end) => end > End
-        ? null
-        : NoisyNumber.Sum(Enumerable.Range(0, _grid.Find(end) + 1).Select(interval => Integrate(interval, end)));
+    /// <summary>The area under the survival curve of <see cref="Trace"/>; null if the curve ends earlier.</summary>
+    public NoisyNumber? Integrate(double end)
+    {
+        if (end > End)
+            return null;
+        var areas = Enumerable.Range(0, _grid.Find(end) + 1).Select(interval => Integrate(interval, end));
+        return NoisyNumber.Sum(areas) + IntegrateShifts(end);
+    }
+
+    // The area that making the curve monotone has added. The error stays that of the curve as the sums gave it.
+    private double IntegrateShifts(double end)
+    {
+        double area = 0, start = 0, earlier = 0;
+        foreach (var (time, estimate) in Trace(cause: 0, [end]).TakeWhile(point => point.Time <= end))
+        {
+            var shift = estimate.Value - Evaluate(cause: 0, time).Value;
+            area += (time - start) * (earlier + shift) / 2;
+            (start, earlier) = (time, shift);
+        }
+        return area;
+    }
 
     private bool CensorsMost(int interval) => !_grid.IsTie(interval)
         && _table.GetLeaving(interval, cause: 0).Value > MaxCensoredAtMedian * _table.GetEntering(interval).Value;

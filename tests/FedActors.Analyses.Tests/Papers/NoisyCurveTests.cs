@@ -75,14 +75,18 @@ public sealed class NoisyCurveTests
     {
         const string rareDeaths = "0.5 AS chance, if(v > 0.8, 1 / 250, 1e-9) AS hazard";
         const string longTail = "least(2000, ceil(150 * ((luck // 1000000000 % 10000 + 1) / 10000) ** -0.3))";
-        var keys = $"{Curves}, times = [14, 60, 140]";
+        var keys = $"{Curves}, times = [14, 60, 140], rmean = 400";
         var exact = ListPoints(await Paper.RunTextAsync(Write(keys, rareDeaths, "mode = off", seen: longTail), "."));
         var run = NoisyRun.Open(Write(keys, rareDeaths, "epsilon = 2", seen: longTail));
 
         for (var seed = 0ul; seed < 40; seed++)
         {
-            var noisy = ListPoints((await run.RunAsync(seed)).Result);
+            var result = (await run.RunAsync(seed)).Result;
 
+            var noisy = ListPoints(result);
+            // No falling curve has a larger area than this.
+            var largest = 14 + 46 * noisy[0][1] + 80 * noisy[1][1] + 260 * noisy[2][1];
+            Assert.That(result.Effects!.Value[0].Estimate, Is.Null.Or.AtMost(largest), $"Seed {seed}");
             var errors = noisy.Zip(exact, (point, truth) => Math.Abs(point[1] - truth[1]) / point[2]);
             Assert.That(errors.ToList(), Has.Count.EqualTo(6).And.All.LessThan(3), $"Seed {seed}");
         }

@@ -1,3 +1,4 @@
+using System.Text;
 using FedActors.Core.Results;
 using FedActors.Reports.Papers;
 using FedActors.Statistics.Evaluation;
@@ -54,6 +55,7 @@ public sealed class PatientAurocTests
 
         Assert.That(result.Metrics!.PatientAuroc, Is.Null);
         Assert.That(Evaluator.Estimate(ToPredictions(tiles)).PatientAuroc, Is.Null);
+        Assert.That(Encoding.UTF8.GetString([.. result.ToBytes()]), Does.Contain("no AUROC over patients"));
         Assert.That(Headline.Create(result), Does.StartWith("AUROC 0."));
     }
 

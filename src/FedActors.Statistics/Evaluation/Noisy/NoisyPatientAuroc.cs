@@ -44,6 +44,9 @@ internal sealed class NoisyPatientAuroc(NoisyOutcome outcome, EvaluationProgress
     /// <summary>The patients whose several rows have one outcome, and those whose rows have both.</summary>
     public const int CountsLength = 2;
 
+    private const string OfRows =
+        "The other metrics use the prediction of each row, and give all patients the same weight.";
+
     // In standard deviations of the noise.
     private const double Present = 5, Absent = 3.5;
 
@@ -79,15 +82,19 @@ internal sealed class NoisyPatientAuroc(NoisyOutcome outcome, EvaluationProgress
     /// <summary>Adds the figure, unless the more precise last sums have found patients with both outcomes.</summary>
     public JobResult Publish(JobResult result)
     {
-        if (progress.PatientRanks is not var (totals, noise) || totals[^1] > Absent * noise)
+        if (progress.SeveralRows is ([_, var mixed], var countNoise) && mixed > Present * countNoise)
+            return result.Explain($"{PatientAurocStage.MixedOutcomes} {OfRows}");
+        if (progress.PatientRanks is not var (totals, noise))
             return result;
+        if (totals[^1] > Absent * noise)
+            return result.Explain($"{PatientAurocStage.MixedOutcomes} {OfRows}");
         var auroc = new NoisyConcordance(Table, totals, noise);
         if (result.Metrics is not { } metrics || !NoisyRiskEvaluation.HasEnoughPairs(auroc))
             return result;
         return result.WithMetrics(metrics with { PatientAuroc = auroc.Value, PatientAurocInterval = auroc.Interval })
             .Explain("As far as the noisy counts can tell, all rows of each evaluated patient have the same outcome. "
                 + "So the patient AUROC ranks the patients by their mean prediction, and its interval accounts for the "
-                + "noise. The other metrics describe single rows.");
+                + $"noise. {OfRows}");
     }
 
     private sealed record MeanQuantileQuery(IRowPredictor Predictor, RankScale Scale) : IPatientQuery
