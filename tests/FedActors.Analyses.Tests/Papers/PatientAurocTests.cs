@@ -86,6 +86,8 @@ public sealed class PatientAurocTests
         Assert.That(results.Average(result => result.Metrics!.PatientAuroc!.Value), Is.EqualTo(truth).Within(0.02));
         Assert.That(results.Select(result => result.Metrics!.PatientAurocInterval!.Value)
             .Count(interval => interval.Low < truth && truth < interval.High), Is.AtLeast(9));
+        Assert.That(results.SelectMany(result => result.Warnings, (_, warning) => warning.Text),
+            Has.None.Contain("no better than chance"));
         Assert.That(Headline.Create(results[0]), Does.StartWith("Patient AUROC 0."));
     }
 

@@ -33,7 +33,9 @@ public static class MetricWarnings
             tolerated = Math.Max(tolerated, observed / 10 + 2.5 * Math.Sqrt(probability * probability + noise * noise));
         if (Math.Abs(predicted - observed) <= tolerated)
             return result;
-        var remedy = noise > 0 ? "Include more patients, or raise privacy.epsilon." : "Train for more rounds.";
+        var remedy = noise > 0
+            ? "If this job trained the model, include more patients or raise privacy.epsilon. Otherwise recalibrate it."
+            : "Train for more rounds.";
         if (loss is not null)
             remedy = $"The job's own loss, {loss}, can shift them. For calibrated risks, train with the default loss.";
         return result.Warn(AnalysisFaults.ModelDoubtful,

@@ -36,6 +36,9 @@ public sealed record NoisyOutcome(double[] Patients, double Noise)
     /// <inheritdoc cref="EvaluationProgress.Influences"/>
     internal NoisyEstimate? Influences { get; init; }
 
+    /// <summary>For yes or no: the AUROC over patients, if the result leads with it.</summary>
+    internal NoisyConcordance? PatientAuroc { get; init; }
+
     /// <summary>For yes or no: the odds of the outcome.</summary>
     internal double Odds => Math.Max(1, Patients[1]) / Math.Max(1, Patients[0]);
 

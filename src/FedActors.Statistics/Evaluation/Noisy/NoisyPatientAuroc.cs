@@ -57,6 +57,11 @@ internal sealed class NoisyPatientAuroc(NoisyOutcome outcome, EvaluationProgress
     public bool IsNeeded => progress.SeveralRows is ([var alike, var mixed], var noise)
         && alike > Present * noise && mixed < Absent * noise;
 
+    // The last sums count these patients more precisely than the first ones.
+    private bool HasMixedOutcomes => progress.PatientRanks is var (totals, noise)
+        ? totals[^1] > Absent * noise
+        : progress.SeveralRows is ([_, var mixed], var countNoise) && mixed > Present * countNoise;
+
     // It gets about half of the evaluation's budget.
     private RankTable Table =>
         field ??= RankTable.ForRisks(progress.PatientScale!, Half * outcome.Patients.Min() / outcome.Noise);
@@ -79,17 +84,22 @@ internal sealed class NoisyPatientAuroc(NoisyOutcome outcome, EvaluationProgress
 
     public EvaluationRequest RequestRanks() => new(Table.Length + 1, predictor => new MeanRankQuery(predictor, Table));
 
-    /// <summary>Adds the figure, unless the more precise last sums have found patients with both outcomes.</summary>
+    /// <summary>Null without these sums, if the noise hides it, or if they have found patients with both outcomes.
+    /// </summary>
+    public NoisyConcordance? Estimate()
+    {
+        if (progress.PatientRanks is not var (totals, noise) || HasMixedOutcomes)
+            return null;
+        var auroc = new NoisyConcordance(Table, totals, noise);
+        return NoisyRiskEvaluation.HasEnoughPairs(auroc) ? auroc : null;
+    }
+
+    /// <summary>Adds the figure to the metrics, or says why mixed outcomes leave none.</summary>
     public JobResult Publish(JobResult result)
     {
-        if (progress.SeveralRows is ([_, var mixed], var countNoise) && mixed > Present * countNoise)
+        if (HasMixedOutcomes)
             return result.Explain($"{PatientAurocStage.MixedOutcomes} {OfRows}");
-        if (progress.PatientRanks is not var (totals, noise))
-            return result;
-        if (totals[^1] > Absent * noise)
-            return result.Explain($"{PatientAurocStage.MixedOutcomes} {OfRows}");
-        var auroc = new NoisyConcordance(Table, totals, noise);
-        if (result.Metrics is not { } metrics || !NoisyRiskEvaluation.HasEnoughPairs(auroc))
+        if (result.Metrics is not { } metrics || Estimate() is not { } auroc)
             return result;
         return result.WithMetrics(metrics with { PatientAuroc = auroc.Value, PatientAurocInterval = auroc.Interval })
             .Explain("As far as the noisy counts can tell, all rows of each evaluated patient have the same outcome. "

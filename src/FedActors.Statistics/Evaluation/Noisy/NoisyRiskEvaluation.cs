@@ -21,6 +21,7 @@ internal sealed class NoisyRiskEvaluation(NoisyOutcome outcome) : NoisyRankEvalu
     private const double ErrorWeight = 0.24;
 
     private readonly double _lastNegative = FindLastNegative(outcome);
+    private readonly NoisyConcordance? _patientAuroc = outcome.PatientAuroc;
 
     public override int Length => Table.Length + 1;
 
@@ -61,9 +62,9 @@ internal sealed class NoisyRiskEvaluation(NoisyOutcome outcome) : NoisyRankEvalu
             .Add(RocCurvePoint.Curve.Write(TraceRoc(totals)))
             .Add(CalibrationPoint.Curve.Write(TraceCalibration(totals, cellNoise, result.MinimumCount)));
 
-        if (!(auroc.Interval.Low > 0.5))
-            result =
-                WarnOfChance(result, Invariant($"the interval of its AUROC extends down to {auroc.Interval.Low:0.00}"));
+        var lowest = (_patientAuroc ?? auroc).Interval.Low;
+        if (!(lowest > 0.5))
+            result = WarnOfChance(result, Invariant($"the interval of its AUROC extends down to {lowest:0.00}"));
         var cut = Table.Scores.FindBin(_lastNegative) + 1;
         var flagged = CountPatients(totals, entry => entry.Bin >= cut);
         result = flagged < patients / 2

@@ -48,10 +48,11 @@ public sealed class PrivateEvaluation
         // Two compared predictions need equally fine bins.
         var noise = _second is null ? outcome.Noise / _overallWeight : outcome.Noise;
         NoisyEstimate? influences = progress.Influences is var (sums, own) ? new(sums[0], 0, own * own) : null;
-        _overall = CreateEvaluation(goal, _outcome with { Noise = noise, Influences = influences });
-        _byLevel = CreateEvaluation(rankOnly, _outcome with { Noise = double.PositiveInfinity });
         if (goal.Target.Kind == OutcomeKind.Binary && Predictions == 1)
             ByPatient = new NoisyPatientAuroc(_outcome, progress);
+        _overall = CreateEvaluation(
+            goal, _outcome with { Noise = noise, Influences = influences, PatientAuroc = ByPatient?.Estimate() });
+        _byLevel = CreateEvaluation(rankOnly, _outcome with { Noise = double.PositiveInfinity });
         RequiredPatients = _overall.PatientsPerNoise * outcome.Noise / _overallWeight;
     }
 
