@@ -88,7 +88,7 @@ class FedSgdTests(SimulationCase):
             tolerance=0.1,  # such a jump is clipped
         )
 
-        self.assertRegex(fit.methods, r"16 bits\. [\d.]+% of the values exceeded their range")
+        self.assertRegex(fit.methods, r"16 bits\. [\d.]+% of the values had to be clipped")
 
     def test_the_default_rate_of_a_wide_network_warms_up(self):
         frame = self.draw([f"{row}.png" for row in range(100)]).assign(sick=self.random.random(100) < 0.4)

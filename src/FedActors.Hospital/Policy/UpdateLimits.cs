@@ -1,6 +1,5 @@
 using FedActors.Core.Steps;
 using FedActors.Core.Studies;
-using FedActors.Hospital.Approvals;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
@@ -31,14 +30,4 @@ public sealed record UpdateLimits(IModelLimits Training)
     /// null.</summary>
     public Fault? CheckAccess(StudyPlan study, IEnumerable<StudyJob> jobs) =>
         StudyAccess.Derive(study, jobs, MinimumCount).Check(MaximumAccess);
-
-    /// <summary>The same for a version of a study, with the jobs that count towards its level.</summary>
-    /// <param name="further">A job that shall count too.</param>
-    public Fault? CheckAccess(StudyEntry study, SignedStudy version, StudyReader reader, StudyJob? further = null)
-    {
-        // A study has the highest level of its parts. So a further job needs the others only to word its refusal.
-        if (further is not null && CheckAccess(version.Plan, [further]) is not null)
-            return CheckAccess(version.Plan, study.ListJobsForAccessLevel(version, reader).Append(further));
-        return study.DeriveAccess(version, reader, MinimumCount).Check(MaximumAccess);
-    }
 }
