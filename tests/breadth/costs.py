@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,6 +16,13 @@ sys.path.insert(0, str(ROOT / "python"))
 
 from fedactors._server import Server  # noqa: E402
 
+_PARENT = """
+import os, sys
+_, status, usage = os.wait4(os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ), 0)
+print("\\n", usage.ru_utime + usage.ru_stime, usage.ru_maxrss, file=sys.stderr)
+sys.exit(os.waitstatus_to_exitcode(status))
+"""
+
 
 class Cost(NamedTuple):
     seconds: float
@@ -24,14 +31,14 @@ class Cost(NamedTuple):
 
 def run_cold(*command: str) -> tuple[Cost, str]:
     """Runs a new process to its end, and returns its output too."""
-    with tempfile.TemporaryFile("w+") as output:
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        cost = _wait(process)
-        output.seek(0)
-        text = output.read()
-    if process.returncode != 0:
-        raise RuntimeError(f"{' '.join(command)[:200]} has failed: {text[-1000:]}")
-    return cost, text
+    # A process inherits the peak memory of its parent. So a small parent starts it.
+    done = subprocess.run(
+        [sys.executable, "-S", "-c", _PARENT, *command], stdin=subprocess.DEVNULL, capture_output=True
+    )
+    if done.returncode != 0:
+        raise RuntimeError(f"{' '.join(command)[:200]} has failed: {(done.stdout + done.stderr).decode()[-1000:]}")
+    seconds, kilobytes = done.stderr.split()[-2:]
+    return Cost(float(seconds), int(kilobytes) // 1024), done.stdout.decode()
 
 
 class WarmProgram(Server):
@@ -57,11 +64,14 @@ def run_marked(*command: str) -> list[Cost]:
     """Runs a script that prints the line "mark" and then waits for a line. Each cost lies between two marks, and
     includes the programs that the script has started."""
     marks = []
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    environment = {**os.environ, "BREADTH_FAMILY": str(os.getpid())}
+    with subprocess.Popen(
+        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment
+    ) as process:
         assert process.stdin and process.stdout
         for line in process.stdout:
             if line.strip() == "mark":
-                marks.append(_read_family(process.pid))
+                marks.append(_read_family(os.getpid()))
                 print(file=process.stdin, flush=True)
     if process.returncode != 0:
         raise RuntimeError(f"{command[0]} has failed.")
@@ -74,9 +84,13 @@ def _wait(process: subprocess.Popen[bytes]) -> Cost:
     return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss // 1024)
 
 
-def _read_family(pid: int) -> Cost:
-    lists = Path(f"/proc/{pid}/task").glob("*/children")
-    costs = [_read(pid), *(_read_family(int(child)) for own in lists for child in own.read_text().split())]
+# A package may detach its program, which then is no child. But it keeps the environment.
+def _read_family(mark: int) -> Cost:
+    costs = []
+    for path in Path("/proc").glob("[0-9]*/environ"):
+        with contextlib.suppress(OSError):
+            if f"BREADTH_FAMILY={mark}\0".encode() in path.read_bytes():
+                costs.append(_read(int(path.parent.name)))
     return Cost(sum(cost.seconds for cost in costs), sum(cost.megabytes for cost in costs))
 
 
