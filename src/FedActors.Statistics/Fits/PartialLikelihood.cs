@@ -35,10 +35,7 @@ internal sealed class PartialLikelihood(PatientTable patients, bool isBreslow) :
     private const double Rounding = 1e-12;
 
     private readonly SortedStratum[] _strata =
-    [
-        .. RiskSets.Split(patients.Outcomes, [.. patients.Outcomes.RiskOrder], isBreslow)
-            .Select(sets => SortedStratum.Create(patients, sets)),
-    ];
+        [.. RiskSets.Split(patients.Outcomes, isBreslow).Select(sets => SortedStratum.Create(patients, sets))];
 
     public bool IsBreslow => isBreslow;
 

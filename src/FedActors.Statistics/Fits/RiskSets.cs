@@ -64,9 +64,9 @@ internal sealed class RiskSets
     public int[] Rows { get; }
 
     /// <summary>Divides rows into their strata.</summary>
-    /// <param name="rows">Some or all of <see cref="Outcomes.RiskOrder"/>, in that order.</param>
-    public static IEnumerable<RiskSets> Split(Outcomes outcomes, int[] rows, bool isBreslow = false)
+    public static IEnumerable<RiskSets> Split(Outcomes outcomes, bool isBreslow = false)
     {
+        var rows = outcomes.RiskOrder.ToArray();
         for (int first = 0, end; first < rows.Length; first = end)
         {
             end = first + 1;

@@ -40,7 +40,7 @@ public sealed record BaselineSums(double Fitted, double[] Patients, double[] Wei
     {
         var sums = Read(new double[GetLength(times.Length)]) with { Fitted = rows.Units };
         var outcomes = rows.Outcomes;
-        if (RiskSets.Split(outcomes, outcomes.RiskOrder.ToArray(), isBreslow).SingleOrDefault() is not { } sets)
+        if (RiskSets.Split(outcomes, isBreslow).SingleOrDefault() is not { } sets)
             return sums;
 
         var totals = sets.SumRowsAtRisk([.. sets.Rows.Select(row => rows.GetWeight(row) * Math.Exp(scores[row]))]);

@@ -58,6 +58,10 @@ public static class CountingSort
         return order;
     }
 
+    /// <summary>The places of the numbers, from the largest one on. Equal numbers keep their order.</summary>
+    public static int[] DescendingOrderOf(ReadOnlySpan<double> numbers) =>
+        OrderOf(Array.ConvertAll(numbers.ToArray(), number => -number));
+
     /// <summary>The numbers that are not NaN, from the smallest one on.</summary>
     public static List<double> SortKnown(ReadOnlySpan<double> numbers)
     {

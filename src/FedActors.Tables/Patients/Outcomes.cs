@@ -163,7 +163,7 @@ public sealed class Outcomes
 
     private static int[] SortByRisk(double[] times, int[] strata)
     {
-        var latestFirst = CountingSort.OrderOf(Array.ConvertAll(times, time => -time));
+        var latestFirst = CountingSort.DescendingOrderOf(times);
         return strata.AsSpan().ContainsAnyExcept(0) ? [.. latestFirst.OrderBy(row => strata[row])] : latestFirst;
     }
 

@@ -53,15 +53,13 @@ internal sealed class Concordance
         return new EvaluatedMetrics { N = rows, CIndex = pairs.Value, CIndexInterval = interval };
     }
 
-    private static int[] SortLatestFirst(ReadOnlySpan<double> times) =>
-        CountingSort.OrderOf(Array.ConvertAll(times.ToArray(), time => -time));
-
     private void Sweep(Outcomes truth)
     {
         Predicate<int> isEvent = row => truth.Labels[row] == 1;
-        var rows = SortLatestFirst(truth.Times[.._ranks.Length]);
-        var entries = new Queue<int>(
-            truth.Entries.IsEmpty ? Enumerable.Range(0, rows.Length) : SortLatestFirst(truth.Entries[..rows.Length]));
+        var rows = CountingSort.DescendingOrderOf(truth.Times[.._ranks.Length]);
+        var entries = new Queue<int>(truth.Entries.IsEmpty
+            ? Enumerable.Range(0, rows.Length)
+            : CountingSort.DescendingOrderOf(truth.Entries[..rows.Length]));
         for (int first = 0, end; first < rows.Length; first = end)
         {
             var time = truth.Times[rows[first]];

@@ -111,7 +111,7 @@ internal sealed class SurvivalEvaluator(EvaluationGoal goal) : Evaluator
 
     // Minus the log partial likelihood.
     internal static double ComputeNegativeLogPartialLikelihood(Predictions rows) =>
-        RiskSets.Split(rows.Truth, rows.Truth.RiskOrder.ToArray())
+        RiskSets.Split(rows.Truth)
             .Sum(stratum =>
                 stratum.ComputePartialLikelihood(Array.ConvertAll(stratum.Rows, row => rows.Values.Span[row])).Loss);
 
