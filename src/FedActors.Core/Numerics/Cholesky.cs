@@ -4,7 +4,6 @@
 //  Source:   Golub, Van Loan, "Matrix Computations", 2013, 4.2.
 //  Repeats:  every platform gives the same bits. MathNet does not promise this, and all hospitals must agree.
 
-
 namespace FedActors.Core.Numerics;
 
 /// <summary>Solves linear systems with a symmetric positive semidefinite matrix by Cholesky decomposition.</summary>
@@ -53,8 +52,7 @@ public sealed class Cholesky
             var row = _lower[i];
             var unknown = rest[i] / row[i];
             solution[_kept[i]] = unknown;
-            for (var j = 0; j < i; j++)
-                rest[j] -= unknown * row[j];
+            ShortVector.AddMultiple(row.AsSpan(0, i), -unknown, rest);
         }
         return solution;
     }

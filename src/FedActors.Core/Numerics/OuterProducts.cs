@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
+using static FedActors.Core.Numerics.ShortVector;
 
 namespace FedActors.Core.Numerics;
 
@@ -24,7 +24,7 @@ public static class OuterProducts
             if (x[k] == 0)
                 continue;
             var destination = matrix.Slice(PackedSymmetricMatrix.RowStart(x.Length, k), x.Length - k);
-            ShortVector.AddFusedMultiple(x[k..], weight * x[k], destination);
+            AddFusedMultiple(x[k..], weight * x[k], destination);
         }
     }
 
@@ -80,7 +80,7 @@ public static class OuterProducts
             {
                 var x = rows.Slice(row * order + k, destination.Length);
                 if (x[0] != 0)
-                    ShortVector.AddFusedMultiple(x, weights[row] * x[0], destination);
+                    AddFusedMultiple(x, weights[row] * x[0], destination);
             }
         }
     }
@@ -124,11 +124,6 @@ public static class OuterProducts
                 AddVector(k, Load(sums, k)).StoreUnsafe(ref sums[k]);
             last.StoreUnsafe(ref sums[lastAt]);
         }
-
-        // AddTo has checked that four numbers follow.
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private static Vector256<double> Load(ReadOnlySpan<double> numbers, int index) =>
-            Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)index);
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         private Vector256<double> AddVector(int index, Vector256<double> sums)

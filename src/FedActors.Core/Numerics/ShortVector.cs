@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 
 namespace FedActors.Core.Numerics;
@@ -11,9 +12,10 @@ public static class ShortVector
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void AddMultiple(ReadOnlySpan<double> x, double factor, Span<double> sums)
     {
+        sums = sums[..x.Length];
         var k = 0;
         for (; k + Vector256<double>.Count <= x.Length; k += Vector256<double>.Count)
-            (Vector256.Create(x[k..]) * factor + Vector256.Create<double>(sums[k..])).CopyTo(sums[k..]);
+            (Load(x, k) * factor + Load(sums, k)).StoreUnsafe(ref sums[k]);
         for (; k < x.Length; k++)
             sums[k] += x[k] * factor;
     }
@@ -22,12 +24,17 @@ public static class ShortVector
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void AddFusedMultiple(ReadOnlySpan<double> x, double factor, Span<double> sums)
     {
+        sums = sums[..x.Length];
         var factors = Vector256.Create(factor);
         var k = 0;
         for (; k + Vector256<double>.Count <= x.Length; k += Vector256<double>.Count)
-            Vector256.FusedMultiplyAdd(Vector256.Create(x[k..]), factors, Vector256.Create<double>(sums[k..]))
-                .CopyTo(sums[k..]);
+            Vector256.FusedMultiplyAdd(Load(x, k), factors, Load(sums, k)).StoreUnsafe(ref sums[k]);
         for (; k < x.Length; k++)
             sums[k] = Math.FusedMultiplyAdd(x[k], factor, sums[k]);
     }
+
+    /// <summary>Four numbers from an index on. The caller has checked that they exist.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal static Vector256<double> Load(ReadOnlySpan<double> numbers, int index) =>
+        Vector256.LoadUnsafe(in MemoryMarshal.GetReference(numbers), (nuint)index);
 }

@@ -19,7 +19,7 @@ public sealed class StateParts
     // No record has this key.
     private const string KeptModelName = "kept-model";
 
-    private static readonly JsonSerializerOptions Json = new()
+    private static readonly JsonSerializerOptions Options = new()
     {
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
         IgnoreReadOnlyProperties = true,
@@ -45,7 +45,8 @@ public sealed class StateParts
 
     /// <summary>SHA-256 of <see cref="AnalysisState.Kept"/>; default if the job keeps no earlier model.</summary>
     public Digest KeptModel =>
-        _entries.TryGetValue(KeptModelName, out var entry) && Digest.TryParse(entry.Text.Trim('"'), out var hash)
+        _entries.TryGetValue(KeptModelName, out var entry)
+        && Digest.TryParse(Encoding.UTF8.GetString(entry.Json).Trim('"'), out var hash)
             ? hash
             : default;
 
@@ -53,10 +54,11 @@ public sealed class StateParts
     public static StateParts Parse(ReadOnlySpan<byte> bytes)
     {
         var entries = None._entries.ToBuilder();
-        foreach (var line in Encoding.UTF8.GetString(bytes).Split('\n'))
+        foreach (var range in bytes.Split((byte)'\n'))
         {
-            if (line.Split(' ', 2) is [var name, var json])
-                entries[name] = new Entry(json);
+            var line = bytes[range];
+            if (line.IndexOf((byte)' ') is >= 0 and var space)
+                entries[Encoding.UTF8.GetString(line[..space])] = new Entry(line[(space + 1)..].ToArray());
         }
         return new StateParts(entries.ToImmutable());
     }
@@ -67,7 +69,7 @@ public sealed class StateParts
 
     /// <summary>The findings with this record. It replaces an earlier one of its type.</summary>
     public StateParts With<T>(T finding) where T : class =>
-        new(_entries.SetItem(Declared<T>.Key, new Entry(JsonSerializer.Serialize(finding, Json))));
+        new(_entries.SetItem(Declared<T>.Key, new Entry(JsonSerializer.SerializeToUtf8Bytes(finding, Options))));
 
     /// <summary>The findings without the record of this type.</summary>
     public StateParts Without<T>() where T : class => new(_entries.Remove(Declared<T>.Key));
@@ -75,12 +77,16 @@ public sealed class StateParts
     /// <summary>The findings with another <see cref="KeptModel"/>.</summary>
     internal StateParts WithKeptModel(Digest hash) => hash == default
         ? new(_entries.Remove(KeptModelName))
-        : new(_entries.SetItem(KeptModelName, new Entry($"\"{hash}\"")));
+        : new(_entries.SetItem(KeptModelName, new Entry(Encoding.UTF8.GetBytes($"\"{hash}\""))));
 
     private (ImmutableArray<byte>, Digest) Encode()
     {
-        var lines = _entries.Select(entry => $"{entry.Key} {entry.Value.Text}\n");
-        var bytes = Encoding.UTF8.GetBytes(string.Concat(lines));
+        var parts = _entries
+            .SelectMany(entry => (byte[][])[Encoding.UTF8.GetBytes($"{entry.Key} "), entry.Value.Json, [(byte)'\n']])
+            .ToList();
+        var bytes = new byte[parts.Sum(part => part.Length)];
+        using var writer = new MemoryStream(bytes);
+        parts.ForEach(part => writer.Write(part));
         return (ImmutableCollectionsMarshal.AsImmutableArray(bytes), Digest.Of(bytes));
     }
 
@@ -93,12 +99,12 @@ public sealed class StateParts
     }
 
     // Every reader gets the record from its text. So a node that has restarted sees exactly what the others see.
-    private sealed class Entry(string text)
+    private sealed class Entry(byte[] json)
     {
         private object? _record;
 
-        public string Text => text;
+        public byte[] Json => json;
 
-        public T? Read<T>() where T : class => (T?)(_record ??= JsonSerializer.Deserialize<T>(text, Json));
+        public T? Read<T>() where T : class => (T?)(_record ??= JsonSerializer.Deserialize<T>(json, Options));
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using FedActors.Core.Noise;
 using FedActors.Core.Quantization;
 using FedActors.Core.Settings;
@@ -106,12 +107,19 @@ public sealed record SumStep : Step
 
     private double[] WithholdAll() => [.. Enumerable.Repeat(MultiWordEncoding.Withheld, Question.Length)];
 
+    // Overwrites the answer, which can have a million numbers.
     private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
     {
-        input.Encoding.Encode([0], weight: 1, encoded, Array.ConvertAll(answer, ToWhole), hasFailed);
-        int[] withheld =
-            [.. Enumerable.Range(0, answer.Length).Where(index => answer[index] == MultiWordEncoding.Withheld)];
-        input.Encoding.RandomizeCounts(withheld, input.Random, encoded);
+        var counts = MemoryMarshal.Cast<double, long>(answer.AsSpan());
+        var withheld = new List<int>();
+        for (var index = 0; index < answer.Length; index++)
+        {
+            if (answer[index] == MultiWordEncoding.Withheld)
+                withheld.Add(index);
+            counts[index] = ToWhole(answer[index]);
+        }
+        input.Encoding.Encode([0], weight: 1, encoded, counts, hasFailed);
+        input.Encoding.RandomizeCounts([.. withheld], input.Random, encoded);
     }
 
     private async ValueTask<StepOutcome> ReleaseAsync(

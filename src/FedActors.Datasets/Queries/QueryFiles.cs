@@ -13,6 +13,9 @@ namespace FedActors.Datasets.Queries;
 /// </summary>
 internal static class QueryFiles
 {
+    // A thread that waits for another one's rows keeps its processor busy, so further threads pay only for large files.
+    private const long BytesPerThread = 32_000_000;
+
     /// <param name="isCopied">Whether a column should keep its spelling, if the query allows this.</param>
     /// <exception cref="FaultException">FA-2001, FA-2010, FA-2011: a file is missing or is another one.</exception>
     public static OpenQuery Open(PatientSource source, Func<string, bool> isCopied, CancellationToken cancellationToken)
@@ -36,12 +39,15 @@ internal static class QueryFiles
 
     private static void RestrictAccess(DuckDBConnection connection, PatientSource source, FileQuery query)
     {
-        var files = query.References.SelectMany(reference => reference.Paths).Distinct();
+        var files = query.References.SelectMany(reference => reference.Paths).Distinct().ToList();
+        var bytes = files.Sum(file => new FileInfo(file).Length);
+        var threads = Math.Clamp(bytes / BytesPerThread, 1, Environment.ProcessorCount);
         // With a small buffer for the result, only one thread reads a CSV file. But the database does not count long
         // texts towards the buffer's size. So the buffer gets only a small part of the memory.
         SqlStatements.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
+            SET threads = {threads};
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
             SET streaming_buffer_size = '{Math.Clamp(source.MemoryMegabytes / 32, 1, 128)}MB';
             SET Calendar = 'gregorian'; SET enable_external_access = false; SET lock_configuration = true

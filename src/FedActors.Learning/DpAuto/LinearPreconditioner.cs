@@ -58,16 +58,15 @@ internal sealed class LinearPreconditioner(ModelPlan model, LocationScale inputs
             var standardised = patient.Scratch[..Features];
             foreach (var row in patient)
             {
-                TensorPrimitives.Subtract(row.Terms, Centre.AsSpan(), standardised);
-                TensorPrimitives.Multiply(standardised, Factors.AsSpan(), standardised);
+                for (var k = 0; k < standardised.Length; k++)
+                    standardised[k] = (row.Terms[k] - Centre[k]) * Factors[k];
                 var prediction = Model.Predict(row, patient.Scratch[Features..]);
                 for (var output = 0; output < prediction.Length; output++)
                 {
                     var isOwnClass = row.Outcome == output ? 1 : 0;
                     var observed = prediction.Length == 1 ? row.Outcome : isOwnClass;
                     var residual = row.Weight * (prediction[output] - observed) / Unit;
-                    var own = vector.Slice(output * Features, Features);
-                    TensorPrimitives.MultiplyAdd(standardised, residual, own, own);
+                    ShortVector.AddMultiple(standardised, residual, vector[(output * Features)..]);
                     vector[prediction.Length * Features + output] += Constant * residual;
                 }
             }

@@ -33,7 +33,7 @@ internal sealed class InProcessFederation : IAsyncDisposable
     private const string MemoryJournal = "akka.persistence.journal.inmem";
 
     // Above this size, a collection is forced after each round. Otherwise several rounds of garbage would accumulate.
-    private const int LargeSumBytes = 1 << 19;
+    private const int LargeSumBytes = 1 << 21;
 
     private readonly FederationSetup _setup;
     private readonly IReadOnlyDictionary<HospitalId, IHospitalData> _patients;

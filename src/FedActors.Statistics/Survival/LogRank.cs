@@ -109,7 +109,7 @@ internal sealed class LogRank(SurvivalJob survival, TimeSearch search) : IAnalys
         var sums = new double[survival.Causes * CauseLength];
         foreach (var set in sets)
         {
-            foreach (var cause in set.Leaving.Select(item => item.Step.Cause).Except([0]))
+            for (var cause = 1; cause <= survival.Causes; cause++)
                 AddEvents(set.SumEvents(cause), set.AtRisk, sums.AsSpan((cause - 1) * CauseLength, CauseLength));
         }
         return sums;
@@ -118,8 +118,10 @@ internal sealed class LogRank(SurvivalJob survival, TimeSearch search) : IAnalys
     // The events of one time fall into the groups like a draw without replacement.
     private void AddEvents(double[] eventsByGroup, double[] atRisk, Span<double> sums)
     {
-        var all = atRisk.Sum();
         var events = eventsByGroup.Sum();
+        if (events == 0)
+            return;
+        var all = atRisk.Sum();
         var spread = events * (all - events) / Math.Max(1, all - 1);
         for (var i = 0; i < Groups; i++)
         {

@@ -1,19 +1,24 @@
+using FedActors.Tables.Patients;
+
 namespace FedActors.Statistics.Survival;
 
 /// <summary>The patients who are at risk at one time, and those among them who leave then.</summary>
 /// <param name="AtRisk">For each group: the weight of these patients.</param>
 /// <param name="Leaving">Each step with its group.</param>
-internal sealed record RiskSet(double[] AtRisk, List<(int Group, TimeStep Step)> Leaving)
+internal sealed record RiskSet(double[] AtRisk, ArraySegment<(int Group, TimeStep Step)> Leaving)
 {
     /// <summary>Those of one stratum, from the last time to the first.</summary>
     public static IEnumerable<RiskSet> List(IEnumerable<(int Group, TimeStep Step)> steps, int groups)
     {
+        var all = steps.ToArray();
+        var order = CountingSort.DescendingOrderOf(Array.ConvertAll(all, item => item.Step.Time));
+        var sorted = Array.ConvertAll(order, index => all[index]);
         var atRisk = new double[groups];
-        foreach (var tie in steps.GroupBy(item => item.Step.Time).OrderByDescending(tie => tie.Key))
+        for (int first = 0, end; first < sorted.Length; first = end)
         {
-            foreach (var (group, step) in tie)
-                atRisk[group] += step.Weight;
-            yield return new RiskSet([.. atRisk], [.. tie]);
+            for (end = first; end < sorted.Length && sorted[end].Step.Time.Equals(sorted[first].Step.Time); end++)
+                atRisk[sorted[end].Group] += sorted[end].Step.Weight;
+            yield return new RiskSet([.. atRisk], new(sorted, first, end - first));
         }
     }
 
@@ -25,8 +30,8 @@ internal sealed record RiskSet(double[] AtRisk, List<(int Group, TimeStep Step)>
     public double[] SumEvents(int cause)
     {
         var events = new double[AtRisk.Length];
-        foreach (var (group, step) in Leaving.Where(item => item.Step.Cause == cause))
-            events[group] += step.Weight;
+        foreach (var (group, step) in Leaving)
+            events[group] += step.Cause == cause ? step.Weight : 0;
         return events;
     }
 }

@@ -46,18 +46,20 @@ internal sealed class PatientSample
     public List<(double Value, int Patients)> ListMostFrequent(double[] values)
     {
         var order = CountingSort.OrderOf(values);
-        var best = new List<(int Row, int Patients)>();
+        (int Row, int Patients) best = default, second = default;
         for (int first = 0, end; first < order.Length; first = end)
         {
-            var (row, patients) = (order[first], 1);
-            for (end = first + 1; end < order.Length && values[order[end]] == values[row]; end++)
-                patients += Records.Patients[order[end]] == Records.Patients[order[end - 1]] ? 0 : 1;
-            var place = best.Count;
-            while (place > 0 && (patients, best[place - 1].Row).CompareTo((best[place - 1].Patients, row)) > 0)
-                place--;
-            if (place < 2 && !double.IsNaN(values[row]))
-                best = [.. best[..place], (row, patients), .. best[place..].Take(1 - place)];
+            var own = (Row: order[first], Patients: 1);
+            for (end = first + 1; end < order.Length && values[order[end]] == values[own.Row]; end++)
+                own.Patients += Records.Patients[order[end]] == Records.Patients[order[end - 1]] ? 0 : 1;
+            if (!double.IsNaN(values[own.Row]) && Precedes(own, second))
+                (best, second) = Precedes(own, best) ? (own, best) : (best, own);
         }
-        return best.ConvertAll(item => (values[item.Row], item.Patients));
+        return [.. from item in new[] { best, second }
+                   where item.Patients > 0
+                   select (values[item.Row], item.Patients)];
+
+        static bool Precedes((int Row, int Patients) value, (int Row, int Patients) other) =>
+            value.Patients > other.Patients || value.Patients == other.Patients && value.Row < other.Row;
     }
 }

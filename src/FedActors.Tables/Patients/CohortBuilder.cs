@@ -42,8 +42,10 @@ internal sealed class CohortBuilder(
             _notes.CheckSharedPatients(_patientOf, _patientCount, GetHospitalIndex, hospitals);
         _notes.CheckIdSpellings(_roles.PatientColumn);
         // The order of the training rows must not depend on which of several equal rows is held out.
-        if (copies > 0)
+        if (copies > 0 && isHeldOutPatient.Contains(true))
             RowHashes.TellApart(orderKeys!, row => 2 * GetHospitalIndex(row) + (isHeldOutPatient[row] ? 1 : 0));
+        else
+            orderKeys = _rowKeys;
         return SplitByHospital(hospitals, isHeldOutPatient, orderKeys);
     }
 

@@ -74,7 +74,7 @@ public static class CountingSort
         return sorted;
     }
 
-    /// <summary>The places of the hashes, from the smallest hash to the largest one.</summary>
+    /// <summary>The places of the hashes, from the smallest one on. Equal hashes keep their order.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int[] OrderOf(UInt128[] hashes)
     {
@@ -84,7 +84,7 @@ public static class CountingSort
             groupOf[i] = KeyedHoldout.GetPartition((ulong)(hashes[i] >> 64), hashes.Length);
         var order = OrderOf(groupOf, hashes.Length);
         Comparison<int> byHash = [MethodImpl(MethodImplOptions.AggressiveOptimization)] (number, other) =>
-            hashes[number].CompareTo(hashes[other]);
+            (hashes[number], number).CompareTo((hashes[other], other));
         for (int first = 0, next; first < order.Length; first = next)
         {
             next = first + 1;

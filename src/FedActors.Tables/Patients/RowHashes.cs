@@ -28,18 +28,19 @@ internal static class RowHashes
     public static int TellApart(UInt128[] keys, Func<int, int> groupAt)
     {
         using var hash = NewHash();
-        var seen = new Dictionary<(int Group, UInt128 Key), UInt128>(keys.Length);
+        var latest = new Dictionary<int, (UInt128 OfValues, UInt128 Given)>();
         var copies = 0;
-        for (var row = 0; row < keys.Length; row++)
+        // In this order, equal rows follow each other.
+        foreach (var row in CountingSort.OrderOf(keys))
         {
-            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(
-                seen, (groupAt(row), keys[row]), out var isKnown);
-            if (isKnown)
+            var ofValues = keys[row];
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(latest, groupAt(row), out var isKnown);
+            if (isKnown && last.OfValues == ofValues)
             {
-                keys[row] = KeyOf(MemoryMarshal.AsBytes(new Span<UInt128>(ref last)), hash);
+                keys[row] = KeyOf(MemoryMarshal.AsBytes(new Span<UInt128>(ref last.Given)), hash);
                 copies++;
             }
-            last = keys[row];
+            last = (ofValues, keys[row]);
         }
         return copies;
     }

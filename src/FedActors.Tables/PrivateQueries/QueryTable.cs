@@ -164,14 +164,29 @@ public sealed class QueryTable
 
         public void Prefetch(ReadOnlyMemory<int> drawn) => network?.Prefetch(drawn);
 
-        public async ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
+        // Without a network, a state machine for each patient would take as long as their vector.
+        public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
         {
-            var outputs = network is null ? null : await network.ComputeAsync(patient, cancellationToken);
+            if (network is not null)
+                return WriteWithNetworkAsync(patient, vector, cancellationToken);
+            Write(patient, vector.Span, outputs: null);
+            return ValueTask.CompletedTask;
+        }
+
+        private async ValueTask WriteWithNetworkAsync(
+            int patient, Memory<double> vector, CancellationToken cancellationToken)
+        {
+            var outputs = await network!.ComputeAsync(patient, cancellationToken);
+            Write(patient, vector.Span, outputs);
+        }
+
+        private void Write(int patient, Span<double> vector, double[][]? outputs)
+        {
             var first = table._starts[patient];
             var end = table._starts[patient + 1];
             Array.Clear(_scratch);
             var rows = new PatientRows(table, first, end, outputs) { Scratch = _scratch };
-            query.Write(rows, vector.Span);
+            query.Write(rows, vector);
             Borrowed = new BorrowedCoordinates(network?.Gradient ?? default, query.ScaleGradient(rows));
             _counter?.AddCall(end - first);
         }

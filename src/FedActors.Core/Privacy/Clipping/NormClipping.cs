@@ -68,6 +68,8 @@ internal static class NormClipping
         var weight = isUsed && isFinite ? factor ?? 1 : 0;
         TensorPrimitives.MultiplyAdd(
             others[..^1], weight, sum[borrowed.Values.Length..], sum[borrowed.Values.Length..]);
+        if (borrowed.Values.IsEmpty)
+            return isFinite;
 
         // A subnormal factor has a large relative error, so it counts as 0.
         var lentFactor = weight * (others[^1] / bound);

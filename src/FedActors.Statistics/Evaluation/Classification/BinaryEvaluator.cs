@@ -144,9 +144,16 @@ internal sealed class BinaryEvaluator(EvaluationGoal goal) : RiskEvaluator(outpu
 
     private static double[] CountDecision(Predictions rows, double threshold)
     {
-        var above = Enumerable.Range(0, rows.Truth.Rows).Where(row => rows.Values.Span[row] >= threshold).ToList();
-        var cases = above.Count(row => rows.Truth.Labels[row] == 1);
-        return [cases, above.Count - cases];
+        var risks = rows.Values.Span;
+        var labels = rows.Truth.Labels;
+        double above = 0, cases = 0;
+        for (var row = 0; row < labels.Length; row++)
+        {
+            var isAbove = risks[row] >= threshold ? 1 : 0;
+            above += isAbove;
+            cases += isAbove * labels[row];
+        }
+        return [cases, above - cases];
     }
 
     // Source: Vickers, Elkin, Med. Decis. Making 2006;26:565.
