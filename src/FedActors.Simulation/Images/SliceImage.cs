@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
+using System.IO.Hashing;
 using FedActors.Learning.Models;
-using FedActors.Runners.Scripts.Folders;
 
 namespace FedActors.Simulation.Images;
 
@@ -44,7 +44,7 @@ internal static class SliceImage
     private static byte[] CreateChunk(ReadOnlySpan<byte> type, byte[] content)
     {
         byte[] body = [.. type, .. content];
-        var checksum = Crc32.Compute(new MemoryStream(body));
+        var checksum = Crc32.HashToUInt32(body);
         return [.. ToBytes(content.Length), .. body, .. ToBytes(unchecked((int)checksum))];
     }
 

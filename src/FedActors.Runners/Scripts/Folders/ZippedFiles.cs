@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.IO.Hashing;
 
 namespace FedActors.Runners.Scripts.Folders;
 
@@ -41,16 +42,19 @@ internal sealed class ZippedFiles(IEnumerable<string> folders)
         using var stream = entry.Open();
         var content = new byte[entry.Length];
         stream.ReadExactly(content);
-        return Crc32.Compute(new MemoryStream(content)) == entry.Crc32 ? content : throw new InvalidDataException();
+        return Crc32.HashToUInt32(content) == entry.Crc32 ? content : throw new InvalidDataException();
     }
 
+    // ZipArchive does not verify the checksum.
     private static bool TryExtract(ZipArchiveEntry entry, string path)
     {
         try
         {
             entry.ExtractToFile(path);
             using var copy = File.OpenRead(path);
-            return Crc32.Compute(copy) == entry.Crc32;
+            var checksum = new Crc32();
+            checksum.Append(copy);
+            return checksum.GetCurrentHashAsUInt32() == entry.Crc32;
         }
         catch (InvalidDataException)
         {
