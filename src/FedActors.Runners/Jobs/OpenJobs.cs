@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using AsyncKeyedLock;
 using FedActors.Core.Steps;
 using FedActors.Learning.Trainers;
-using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
 
 namespace FedActors.Runners.Jobs;
@@ -11,16 +11,16 @@ namespace FedActors.Runners.Jobs;
 internal sealed class OpenJobs : IAsyncDisposable
 {
     // Both use the name of the job's work folder as their key.
-    private readonly KeyedLock _turns = new();
+    private readonly AsyncKeyedLocker<string> _turns = new();
     private readonly ConcurrentDictionary<string, OpenJob> _open = new();
     private readonly Lock _gate = new();
     private bool _isStopped;
 
     /// <summary>Waits until nobody else opens this job or cleans its folder. Then closes its former view.</summary>
-    public async Task<SemaphoreLease> AcquireAsync(AnalysisRun job, CancellationToken cancellationToken)
+    public async Task<IDisposable> AcquireAsync(AnalysisRun job, CancellationToken cancellationToken)
     {
         var name = WorkFolder.Name(job.Hash);
-        var lease = await _turns.TakeAsync(name, cancellationToken);
+        var lease = await _turns.LockAsync(name, cancellationToken);
         // The caller of CloseAsync receives a failure of the former view.
         if (_open.TryGetValue(name, out var former))
             await former.CloseAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -29,9 +29,9 @@ internal sealed class OpenJobs : IAsyncDisposable
 
     /// <summary>Keeps a job closed until the turn ends; null if the job is open, or is being opened.</summary>
     /// <param name="name">The name of the job's work folder.</param>
-    public SemaphoreLease? TryKeepClosed(string name)
+    public IDisposable? TryKeepClosed(string name)
     {
-        var lease = _turns.TryTake(name);
+        var lease = _turns.LockOrNull(name, millisecondsTimeout: 0);
         if (!_open.ContainsKey(name))
             return lease;
         lease?.Dispose();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using AsyncKeyedLock;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
@@ -42,8 +43,8 @@ public sealed class PythonRunner : INetworkRunner
 
     // The first lock guards the weights in the worker for a whole operation. The second guards a single request. They
     // are separate because a training operation reads images between its requests.
-    private readonly SemaphoreSlim _weightsLock = new(1);
-    private readonly SemaphoreSlim _requestLock = new(1);
+    private readonly AsyncNonKeyedLocker _weightsLock = new();
+    private readonly AsyncNonKeyedLocker _requestLock = new();
 
     private readonly ConcurrentDictionary<FileReference, DecodedFile> _cache = [];
     private readonly ConcurrentDictionary<string, string> _grids = [];
@@ -144,7 +145,7 @@ public sealed class PythonRunner : INetworkRunner
     public async ValueTask ComputeAsync(
         NetworkPass pass, float[] weights, RowBlock block, float[][] outputs, CancellationToken cancellationToken)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_weightsLock, cancellationToken);
+        using var lease = await _weightsLock.LockAsync(cancellationToken);
         using var reservation = await LoadAsync(cancellationToken);
         await SendWeightsAsync(weights, cancellationToken);
         if (pass == NetworkPass.Gradient)
@@ -157,7 +158,7 @@ public sealed class PythonRunner : INetworkRunner
     public async ValueTask<BatchLoss> SumAsync(
         float[] weights, RowBlock rows, float[]? gradient, CancellationToken cancellationToken)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_weightsLock, cancellationToken);
+        using var lease = await _weightsLock.LockAsync(cancellationToken);
         using var reservation = await LoadAsync(cancellationToken);
         await SendWeightsAsync(weights, cancellationToken);
         var request = new { type = "sum", rows = rows.Seeds.Length, withGradient = gradient is not null };
@@ -170,7 +171,7 @@ public sealed class PythonRunner : INetworkRunner
         OptimizerOptions optimizer, float[] weights, IAsyncEnumerable<TrainingBatch> batches,
         CancellationToken cancellationToken)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_weightsLock, cancellationToken);
+        using var lease = await _weightsLock.LockAsync(cancellationToken);
         using var reservation = await LoadAsync(cancellationToken);
         await SendWeightsAsync(weights, cancellationToken);
         _sentWeights = null;
@@ -302,7 +303,7 @@ public sealed class PythonRunner : INetworkRunner
     {
         using var linkedCancellation =
             CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
-        using var lease = await SemaphoreLease.TakeAsync(_requestLock, linkedCancellation.Token);
+        using var lease = await _requestLock.LockAsync(linkedCancellation.Token);
         _idleTimer.Change(Timeout.Infinite, Timeout.Infinite);
         try
         {
@@ -316,8 +317,8 @@ public sealed class PythonRunner : INetworkRunner
 
     private async Task StopAsync()
     {
-        using var weightsLease = await SemaphoreLease.TakeAsync(_weightsLock, CancellationToken.None);
-        using var requestLease = await SemaphoreLease.TakeAsync(_requestLock, CancellationToken.None);
+        using var weightsLease = await _weightsLock.LockAsync(CancellationToken.None);
+        using var requestLease = await _requestLock.LockAsync(CancellationToken.None);
         await EndProcessAsync();
         await _reader.StopAsync();
     }

@@ -9,6 +9,7 @@
 //  Protocol: docs/research/scripts.md
 
 using System.Text.Json;
+using AsyncKeyedLock;
 using FedActors.Protocol.Faults;
 using FedActors.Runners.Processes;
 using FedActors.Runners.Scripts.Folders;
@@ -24,7 +25,7 @@ internal sealed class TaskRunner : IAsyncDisposable
     private readonly PatientTables _tables;
     private readonly ITimer _idleTimer;
     private readonly ITimer _retentionTimer;
-    private readonly SemaphoreSlim _taskLock = new(1); // Held during a task, a cleanup or disposal.
+    private readonly AsyncNonKeyedLocker _taskLock = new(); // Held during a task, a cleanup or disposal.
     private readonly CancellationTokenSource _closing = new();
 
     public TaskRunner(ScriptWorkspace workspace, ScriptFaults faults)
@@ -55,7 +56,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         using var linkedCancellation =
             CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
         using var reservation = await Gpus.ReserveAsync(linkedCancellation.Token);
-        using var lease = await SemaphoreLease.TakeAsync(_taskLock, linkedCancellation.Token);
+        using var lease = await _taskLock.LockAsync(linkedCancellation.Token);
         _idleTimer.Change(Never, Never);
         _retentionTimer.Change(Never, Never);
         try
@@ -106,7 +107,7 @@ internal sealed class TaskRunner : IAsyncDisposable
         await _closing.CancelAsync();
         await Gpus.DisposeAsync();
         // A running task could start another script.
-        using var lease = await SemaphoreLease.TakeAsync(_taskLock, CancellationToken.None);
+        using var lease = await _taskLock.LockAsync(CancellationToken.None);
         await _idleTimer.DisposeAsync();
         await _retentionTimer.DisposeAsync();
         await _host.CloseAsync("The node is stopping.");
@@ -190,7 +191,7 @@ internal sealed class TaskRunner : IAsyncDisposable
 
     private async Task CleanAsync(Func<Task> clean)
     {
-        using var lease = await SemaphoreLease.TakeAsync(_taskLock, CancellationToken.None);
+        using var lease = await _taskLock.LockAsync(CancellationToken.None);
         try
         {
             await clean();
