@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using FedActors.Core.Results;
 using FedActors.Datasets.Faults;
+using FedActors.Files;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 
@@ -13,7 +14,7 @@ namespace FedActors.Datasets;
 /// </summary>
 public sealed class SnapshotStore(SnapshotFolder folder)
 {
-    private const UnixFileMode PrivateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode PrivateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     // An approval takes far less time than this.
     private static readonly TimeSpan LeftoverAge = TimeSpan.FromDays(1);
@@ -93,16 +94,13 @@ public sealed class SnapshotStore(SnapshotFolder folder)
         if (OperatingSystem.IsWindows())
             Directory.CreateDirectory(folder.Path);
         else
-            Directory.CreateDirectory(folder.Path, PrivateMode | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(folder.Path, PrivateMode);
         var draft = new Draft(this, Path.Combine(folder.Path, $"{Guid.NewGuid():N}.part"));
         try
         {
             WriteFile(draft.Part, snapshot.Write);
             draft.Hash = HashFile(draft.Part);
-            // Two approvals can write the same snapshot at once.
-            var marks = Path.ChangeExtension(draft.Part, "marks.part");
-            WriteFile(marks, snapshot.Fingerprints!.Write);
-            File.Move(marks, GetPath(draft.Hash, "marks"), overwrite: true);
+            WriteFile(GetPath(draft.Hash, "marks"), snapshot.Fingerprints!.Write);
             return draft;
         }
         catch
@@ -138,12 +136,14 @@ public sealed class SnapshotStore(SnapshotFolder folder)
 
     private static void WriteFile(string path, Action<BinaryWriter> write)
     {
-        using var file = File.Create(path);
-        if (!OperatingSystem.IsWindows())
-            File.SetUnixFileMode(file.SafeFileHandle, PrivateMode);
-        using var writer = new BinaryWriter(file);
-        write(writer);
-        file.Flush(flushToDisk: true);
+        AtomicFile.Write(path, WriteBuffered, isFlushed: true);
+
+        void WriteBuffered(Stream file)
+        {
+            var writer = new BinaryWriter(new BufferedStream(file));
+            write(writer);
+            writer.Flush();
+        }
     }
 
     private static Digest HashFile(string path)
@@ -157,12 +157,8 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     private string GetEvaluationPath(string job) => Path.Combine(folder.Path, $"{job}.test.json");
 
     // A reader in another process never sees half a file.
-    internal static void WriteJson<T>(string path, T content)
-    {
-        var part = $"{path}.{Guid.NewGuid():N}.part";
-        WriteFile(part, writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(content, ResultJson.Compact)));
-        File.Move(part, path, overwrite: true);
-    }
+    internal static void WriteJson<T>(string path, T content) =>
+        WriteFile(path, writer => writer.Write(JsonSerializer.SerializeToUtf8Bytes(content, ResultJson.Compact)));
 
     internal static T? ReadJson<T>(string path, Func<T, bool> isComplete, string ifMoved) where T : class
     {
@@ -191,8 +187,8 @@ public sealed class SnapshotStore(SnapshotFolder folder)
     private void Publish(Draft draft)
     {
         File.Move(draft.Part, GetPath(draft.Hash, "rows"), overwrite: true);
-        folder.Flush(draft.Part);
-        folder.Flush(folder.Path);
+        FolderFlush.FlushParent(draft.Part);
+        FolderFlush.FlushParent(folder.Path);
     }
 
     /// <summary>A snapshot in a temporary file. Disposing it deletes the file, unless it has been published.</summary>

@@ -15,7 +15,7 @@ public sealed class FindingStoreTests
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
 
-    private SnapshotStore Snapshots => field ??= new(new SnapshotFolder(_folder.FullName, _ => { }));
+    private SnapshotStore Snapshots => field ??= new(new SnapshotFolder(_folder.FullName));
 
     private FindingStore Store => Snapshots.Findings;
 

@@ -117,7 +117,7 @@ internal sealed class AuditedHospitals : IDisposable
         var source = new PatientSource($"SELECT {SelectRows()} WHERE {Place} = {hospital}", "node.conf");
         var dictionary = new DataDictionary(JobContext.Read(Read("analysis = describe")).Dictionary);
         var programs = new RunnerOptions([], folder, _ => { });
-        var snapshots = new SnapshotFolder(folder, _ => { });
+        var snapshots = new SnapshotFolder(folder);
         var data = LoadedDatasets.Load([], programs, new byte[32], snapshots).Data;
         return new WatchedData(name, data, PaperStudy.StoreSnapshot(new(snapshots), source, dictionary), _answers);
     }

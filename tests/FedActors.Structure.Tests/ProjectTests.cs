@@ -11,7 +11,7 @@ public sealed class ProjectTests
     // The layers of docs/concepts/architecture.md, from the bottom up. Each is a folder of the solution.
     private static readonly OrderedDictionary<string, string[]> Layers = new()
     {
-        ["Runtime"] = ["Protocol", "Core", "Infrastructure", "Hub", "Hospital"],
+        ["Runtime"] = ["Protocol", "Files", "Core", "Infrastructure", "Hub", "Hospital"],
         ["Data"] = ["Tables", "Datasets"],
         ["Methods"] = ["Statistics", "Learning", "Runners", "Analyses"],
         ["Applications"] =
@@ -21,12 +21,13 @@ public sealed class ProjectTests
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
         ["Protocol"] = [],
+        ["Files"] = [],
         ["Core"] = ["Protocol"],
-        ["Infrastructure"] = ["Protocol"],
+        ["Infrastructure"] = ["Files", "Protocol"],
         ["Hub"] = ["Infrastructure"],
         ["Hospital"] = ["Core", "Infrastructure"],
         ["Tables"] = ["Core"],
-        ["Datasets"] = ["Tables"],
+        ["Datasets"] = ["Files", "Tables"],
         ["Statistics"] = ["Tables"],
         ["Learning"] = ["Statistics"],
         ["Runners"] = ["Datasets", "Learning"],
@@ -92,7 +93,7 @@ public sealed class ProjectTests
 
     // A lock file also lists the projects and packages that come through others.
     [TestCase("src/FedActors.Hub", "^fedactors[.](core|tables|statistics|learning|datasets|reports)$")]
-    [TestCase("src/FedActors.Hospital", "^fedactors[.](?!protocol$|core$|infrastructure$)")]
+    [TestCase("src/FedActors.Hospital", "^fedactors[.](?!protocol$|files$|core$|infrastructure$)")]
     [TestCase("src/FedActors.Node", "^fedactors[.](client|simulation)$")]
     [TestCase("tests/FedActors.Protocol.Tests", "^(akka|fedactors[.]core$)")]
     [TestCase("tests/FedActors.Core.Tests", "^(akka|fedactors[.]tables$)")]

@@ -5,7 +5,7 @@ using FedActors.Client.Faults;
 using FedActors.Client.Files;
 using FedActors.Core.Quantization;
 using FedActors.Core.Results;
-using FedActors.Infrastructure.Storage;
+using FedActors.Files;
 using FedActors.Learning.Export;
 using FedActors.Learning.Newton;
 using FedActors.Protocol.Cryptography;
@@ -371,21 +371,14 @@ public sealed class ResultFolder(string path)
 
     private void Write(string name, Action<Stream> write, bool isPrivate)
     {
-        // The temporary file is in the same folder, because a rename is atomic only there.
         var temporary = GetPath($".{name}.{Environment.ProcessId}.tmp");
         try
         {
             Directory.CreateDirectory(path);
-            using (var file = isPrivate ? PrivateFile.Overwrite(temporary) : File.Create(temporary))
-            {
-                write(file);
-                file.Flush(flushToDisk: true);
-            }
-            File.Move(temporary, GetPath(name), overwrite: true);
+            AtomicFile.Write(GetPath(name), write, isFlushed: true, isPrivate, temporary: temporary);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            TryDelete(temporary);
             throw new FaultException(new Fault(FileFaults.OutputUnwritable,
                 $"A result could not be written: {failure.Message}", GetPath(name),
                 "Free up disk space or choose another folder with --out, then run the same command again. A simulation "

@@ -55,8 +55,7 @@ public sealed class HospitalPatients
             loadDatasets([.. datasets], runnerOptions, key, GetSnapshotFolder(node)), key, isNew);
     }
 
-    public static SnapshotFolder GetSnapshotFolder(HospitalNode node) =>
-        new(Path.Combine(node.Data, "snapshots"), FolderFlush.FlushParent);
+    public static SnapshotFolder GetSnapshotFolder(HospitalNode node) => new(Path.Combine(node.Data, "snapshots"));
 
     /// <summary>The key that decides which patients are held out. A hospital without a ledger draws it once.</summary>
     /// <exception cref="FaultException">FA-2041: the key is missing, or is not the one of the node's last

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using FedActors.Files;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using FedActors.Core.Privacy.Sampling;
+using FedActors.Files;
 using FedActors.Hospital.Faults;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Faults;

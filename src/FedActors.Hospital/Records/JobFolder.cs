@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using FedActors.Files;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Site;
 using FedActors.Infrastructure.Storage;
@@ -90,13 +91,7 @@ public sealed class JobFolder(string folder, bool isFlushed = true) : IJobStore
     private bool Replace(string path, ImmutableArray<ReadOnlyMemory<byte>> parts)
     {
         PrivateFile.EnsureFolder(folder);
-        File.Delete($"{path}.tmp");
-        using (var stream = PrivateFile.Create($"{path}.tmp"))
-        {
-            WriteParts(stream, parts);
-            stream.Flush(isFlushed);
-        }
-        File.Move($"{path}.tmp", path, overwrite: true);
+        AtomicFile.Write(path, file => WriteParts(file, parts), isFlushed, temporary: $"{path}.tmp");
         if (isFlushed)
             FolderFlush.FlushParent(path);
         return true;

@@ -1,5 +1,6 @@
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
+using FedActors.Files;
 using FedActors.Hospital.Policy;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;

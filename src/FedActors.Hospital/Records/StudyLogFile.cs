@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using FedActors.Files;
 using FedActors.Hospital.Approvals;
 using FedActors.Hospital.Faults;
 using FedActors.Hospital.Site;

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using FedActors.Files;
 using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Keys;
 
@@ -16,7 +17,7 @@ internal static class RecipientKeyFile
     private static ReadOnlySpan<byte> Preamble => "fedactors encrypted reader key 1\n"u8;
 
     public static void Write(string path, HybridKey reader) =>
-        PrivateFile.WriteAllBytes(path, reader.Seed, isFlushed: true);
+        AtomicFile.Write(path, file => file.Write(reader.Seed), isFlushed: true, temporary: $"{path}.tmp");
 
     public static void WriteEncrypted(string path, HybridKey reader, ECDsa signingKey)
     {

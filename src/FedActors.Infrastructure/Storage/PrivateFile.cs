@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using FedActors.Files;
 using FedActors.Infrastructure.Faults;
 using FedActors.Protocol.Faults;
 
@@ -56,39 +57,17 @@ public static class PrivateFile
         CloseToOthers(path, OwnerOnlyFolder);
     }
 
-    /// <summary>Writes a temporary file and renames it. So the path never holds a half-written file.</summary>
+    /// <summary>Writes an <see cref="AtomicFile"/> that only one process writes at a time.</summary>
     /// <param name="isFlushed">Whether to wait until the bytes are on the disk.</param>
     /// <exception cref="IOException">The file cannot be written. The earlier file stays.</exception>
-    public static void WriteAllBytes(string path, ReadOnlySpan<byte> bytes, bool isFlushed, bool overwrite = true)
-    {
-        var temporary = path + ".tmp";
-        EnsureFile(temporary);
-        try
-        {
-            using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
-            {
-                file.Write(bytes);
-                file.Flush(isFlushed);
-            }
-            File.Move(temporary, path, overwrite);
-        }
-        catch (IOException)
-        {
-            // A half-written file would waste space on a full disk.
-            File.Delete(temporary);
-            throw;
-        }
-    }
+    public static void WriteAllBytes(string path, byte[] bytes, bool isFlushed, bool overwrite = true) =>
+        AtomicFile.Write(path, file => file.Write(bytes), isFlushed, overwrite: overwrite, temporary: $"{path}.tmp");
 
     /// <summary>Atomically replaces a file that several processes may write. Each uses its own temporary file.
     /// </summary>
     /// <inheritdoc cref="WriteAllBytes" path="/exception"/>
-    public static void ReplaceShared(string path, ReadOnlySpan<byte> bytes)
-    {
-        var temporary = $"{path}.{Guid.NewGuid():N}";
-        WriteAllBytes(temporary, bytes, isFlushed: true);
-        File.Move(temporary, path, overwrite: true);
-    }
+    public static void ReplaceShared(string path, byte[] bytes) =>
+        AtomicFile.Write(path, file => file.Write(bytes), isFlushed: true);
 
     /// <inheritdoc cref="WriteAllBytes"/>
     public static void WriteAllText(string path, string text) =>

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using FedActors.Files;
 using FedActors.Protocol.Faults;
 using Microsoft.Data.Sqlite;
 
@@ -83,13 +84,9 @@ public class SqliteDatabase : StateDatabase
         using var connection = CreateConnection();
         connection.Open();
         var part = $"{copy}.part";
-        File.Delete(part);
         File.Delete($"{part}-journal");
-        PrivateFile.EnsureFile(part);
-        connection.Execute("VACUUM INTO $part", ("$part", part));
-        using (var written = File.OpenWrite(part))
-            written.Flush(flushToDisk: true);
-        File.Move(part, copy, overwrite: true);
+        AtomicFile.Write(
+            copy, _ => connection.Execute("VACUUM INTO $part", ("$part", part)), isFlushed: true, temporary: part);
         FolderFlush.FlushParent(copy);
 
         using var transaction = connection.BeginTransaction();

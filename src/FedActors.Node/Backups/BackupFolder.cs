@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using FedActors.Files;
 using FedActors.Infrastructure.Membership;
 using FedActors.Infrastructure.Storage;
 using FedActors.Node.Faults;
@@ -69,20 +70,20 @@ internal sealed class BackupFolder : IDisposable
         if (source is null)
             return;
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(to))!);
-        WriteWhole(to, source.CopyTo);
+        WriteWhole(to, source.CopyTo, overwrite: false);
     }
 
     /// <summary>The file at this place of <see cref="BackupManifest.Settings"/>.</summary>
     public string LocateSetting(int index) => Path.Combine(_root, $"setting-{index}");
 
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
-    public void Seal(BackupManifest manifest, string file, string passphrase)
+    public void Seal(BackupManifest manifest, string file, string passphrase, bool overwrite)
     {
         File.WriteAllBytes(ManifestFile, MembershipJson.Write(manifest));
         using var archive = AnonymousTempFile.Create(_outer);
         ZipFile.CreateFromDirectory(_root, archive, CompressionLevel.Fastest, includeBaseDirectory: false);
         archive.Position = 0;
-        WriteWhole(file, encrypted => BackupCipher.Encrypt(archive, encrypted, passphrase));
+        WriteWhole(file, encrypted => BackupCipher.Encrypt(archive, encrypted, passphrase), overwrite);
     }
 
     /// <summary>Checks the whole file, and then unpacks it.</summary>
@@ -118,23 +119,9 @@ internal sealed class BackupFolder : IDisposable
         }
     }
 
-    private static void WriteWhole(string path, Action<Stream> write)
+    private static void WriteWhole(string path, Action<Stream> write, bool overwrite)
     {
-        var part = $"{path}.{Path.GetRandomFileName()}";
-        try
-        {
-            using (var file = PrivateFile.Create(part))
-            {
-                write(file);
-                file.Flush(flushToDisk: true);
-            }
-            File.Move(part, path, overwrite: false);
-            FolderFlush.FlushParent(path);
-        }
-        finally
-        {
-            if (File.Exists(part))
-                File.Delete(part);
-        }
+        AtomicFile.Write(path, write, isFlushed: true, overwrite: overwrite);
+        FolderFlush.FlushParent(path);
     }
 }

@@ -21,12 +21,13 @@ public static class NodeBackup
     // Beside the keys that end with "-file".
     private static readonly string[] KeysOfFiles = ["policy", "dictionary", "root-certificate", "certificate", "key"];
 
-    /// <param name="file">A new file.</param>
+    /// <param name="overwrite">Whether to replace an existing file, once the new backup is complete.</param>
     /// <exception cref="FaultException">FA-8400: no backup was written. Other faults: a part of the node is damaged.
     /// </exception>
-    public static BackupManifest Write(NodeOptions node, string file, string passphrase, TimeProvider clock)
+    public static BackupManifest Write(
+        NodeOptions node, string file, string passphrase, TimeProvider clock, bool overwrite = false)
     {
-        if (File.Exists(file))
+        if (!overwrite && File.Exists(file))
             throw Fail("The file exists, and may be the only backup", file, "Specify a new name with --out.");
         new UnfinishedRestore(node.Data).ThrowIfMarked();
         var manifest = new BackupManifest(new IdentityFolder(node.Identity).ReadOwner(), clock.GetUtcNow(),
@@ -43,7 +44,7 @@ public static class NodeBackup
             DatabaseCopy.Write(node, folder.Database);
             if (node.Hospital is not null)
                 CopyHospital(node, folder, clock);
-            folder.Seal(manifest, file, passphrase);
+            folder.Seal(manifest, file, passphrase, overwrite);
             return manifest;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SqliteException)

@@ -1,3 +1,4 @@
+using FedActors.Files;
 using FedActors.Infrastructure.Storage;
 using FedActors.Node.Faults;
 using FedActors.Protocol.Faults;

@@ -167,7 +167,7 @@ public sealed class ImageChecksTests : IDisposable
         var dictionary = new DataDictionary(run.Context.Dictionary);
         var rows = new DatasetRows(
             table with { Columns = table.Columns[1..] }, new PatientSource("FROM ward", "node.conf"), dictionary);
-        var store = new SnapshotStore(new SnapshotFolder(_folder, _ => { }));
+        var store = new SnapshotStore(new SnapshotFolder(_folder));
         rows = PaperStudy.DeclarePatients(rows);
         using var draft = store.Write(Snapshot.Take(PaperStudy.Plan("ward"), rows, new byte[KeyedHoldout.KeyBytes]));
         draft.Publish();

@@ -37,7 +37,7 @@ internal sealed partial class Desk(TimeProvider clock, string? folder = null) : 
     {
         var file = Path.Combine(Folder, name);
         PrivateFile.EnsureFolder(Path.GetDirectoryName(file)!);
-        PrivateFile.WriteAllBytes(file, content, isFlushed: false);
+        PrivateFile.WriteAllBytes(file, [.. content], isFlushed: false);
     }
 
     /// <summary>Leaves exactly these files in the folder.</summary>

@@ -39,7 +39,7 @@ internal sealed class WatchedHospital : IHospitalData
 
     public WatchedHospital(HospitalId id, SecureAggregationOptions security, Snapshot snapshot, int seed)
     {
-        var snapshots = new SnapshotFolder(_folder.FullName, _ => { });
+        var snapshots = new SnapshotFolder(_folder.FullName);
         using var draft = new SnapshotStore(snapshots).Write(snapshot);
         draft.Publish();
         _snapshot = draft.Hash;

@@ -1,8 +1,8 @@
 using System.Runtime.Versioning;
 using FedActors.Core.Privacy.Accounting;
 using FedActors.Core.Privacy.Ledgers;
+using FedActors.Files;
 using FedActors.Hospital.Records;
-using FedActors.Infrastructure.Storage;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Identity;
 using FedActors.Protocol.Randomness;

@@ -79,7 +79,7 @@ public sealed class UnreadableBackupTests
     private void AssertRefused(BackupManifest manifest, string says)
     {
         var backup = _frozen.Locate("changed.backup");
-        _content.Seal(manifest, backup, FrozenFederation.Passphrase);
+        _content.Seal(manifest, backup, FrozenFederation.Passphrase, overwrite: false);
         var restore = new NodeRestore(_frozen.Locate("restored/node.conf"), "test", TimeProvider.System);
 
         var fault = Assert.Throws<FaultException>(() => restore.Run(backup, FrozenFederation.Passphrase))!.Faults[0];

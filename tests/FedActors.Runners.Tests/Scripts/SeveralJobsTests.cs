@@ -244,7 +244,7 @@ public sealed class SeveralJobsTests
         return new HospitalDatasets(trainers, Snapshots, _ => { });
     }
 
-    private SnapshotStore Snapshots => new(new(Path.Combine(_disk.Folder, "snapshots"), _ => { }));
+    private SnapshotStore Snapshots => new(new(Path.Combine(_disk.Folder, "snapshots")));
 
     private static TrainingPlan Plan(string dataset)
     {

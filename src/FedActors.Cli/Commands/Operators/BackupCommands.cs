@@ -1,6 +1,5 @@
 using System.CommandLine;
 using FedActors.Cli.Commands.Options;
-using FedActors.Client.Files;
 using FedActors.Infrastructure.Faults;
 using FedActors.Infrastructure.Membership;
 using FedActors.Node.Backups;
@@ -31,11 +30,8 @@ internal static class BackupCommands
             var file = parsed.GetValue(output) ?? ".";
             if (Directory.Exists(file))
                 file = Path.Combine(file, NameFile(node, terminal.Clock.GetUtcNow()));
-            // The existing file stays until the new backup is complete.
-            var written = parsed.GetValue(force) ? $"{file}.{Path.GetRandomFileName()}" : file;
-            var backup = NodeBackup.Write(node, written, ChoosePassphrase(terminal), terminal.Clock);
-            if (written != file)
-                OutputFile.Write(file, () => File.Move(written, file, overwrite: true));
+            var passphrase = ChoosePassphrase(terminal);
+            var backup = NodeBackup.Write(node, file, passphrase, terminal.Clock, overwrite: parsed.GetValue(force));
             var bytes = new FileInfo(file).Length;
             terminal.WriteResult(
                 parsed.GetValue(json), new { backup.Owner.Name, File = file, Bytes = bytes, backup.TakenAt },

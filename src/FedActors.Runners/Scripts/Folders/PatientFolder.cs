@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using CsvHelper;
 using FedActors.Datasets.Queries;
+using FedActors.Files;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
 using FedActors.Protocol.Cryptography;
@@ -129,17 +130,16 @@ public sealed class PatientFolder
         }
         Files.LinkInto(folder);
         var table = Path.Combine(folder, TableFile);
-        using (var csv = CsvWriter.ToFile(table + ".part", new CsvWriterOptions { NewLine = "\n" }))
-            WriteTable(csv);
-        File.Move(table + ".part", table, overwrite: true);
+        AtomicFile.Write(table, WriteTable, isFlushed: false, isPrivate: false);
         using var written = File.OpenRead(table);
         return new Digest(SHA256.HashData(written));
     }
 
     private ScriptColumn[] Columns => field ??= [.. _train.Table.Columns.Select(column => new ScriptColumn(column))];
 
-    private void WriteTable(CsvWriter csv)
+    private void WriteTable(Stream file)
     {
+        using var csv = CsvWriter.Create(file, new CsvWriterOptions { NewLine = "\n" }, leaveOpen: true);
         var hasPatientColumn = _train.HasSeveralRows || HeldOut.HasSeveralRows;
         foreach (var column in Columns)
             csv.WriteField(column.Name);

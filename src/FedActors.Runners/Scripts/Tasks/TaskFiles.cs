@@ -10,6 +10,7 @@ using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using FedActors.Core.Quantization;
+using FedActors.Files;
 using FedActors.Learning.Export;
 using FedActors.Learning.Models;
 using FedActors.Learning.Plans;
@@ -44,11 +45,9 @@ internal sealed record TaskFiles(string Root, string Id)
     public void Write(ScriptTask task)
     {
         Directory.CreateDirectory(Folder);
-        File.Delete(GetTaskPath(WeightsFile + ".part"));
-        using (var file =
-            new FileStream(GetTaskPath(WeightsFile + ".part"), FileMode.CreateNew, FileAccess.Write, FileShare.None, 0))
-            Safetensors.Write(file, task.Job.Model.Layout, task.Model.Span);
-        File.Move(GetTaskPath(WeightsFile + ".part"), GetTaskPath(WeightsFile), overwrite: true);
+        AtomicFile.Write(
+            GetTaskPath(WeightsFile), file => Safetensors.Write(file, task.Job.Model.Layout, task.Model.Span),
+            isFlushed: false, isPrivate: false, temporary: GetTaskPath($"{WeightsFile}.part"));
     }
 
     /// <summary>Reads the script's trained model.</summary>

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace FedActors.Infrastructure.Storage;
+namespace FedActors.Files;
 
 /// <summary>
 /// Flushes a directory so that its file names are durable; otherwise, even a flushed file can disappear after a power
