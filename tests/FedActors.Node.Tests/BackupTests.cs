@@ -18,6 +18,20 @@ public sealed class BackupTests : StudyFixture
     private string Backup => Office.PathOf("madrid", "saved.backup");
 
     [Test]
+    public async Task A_backup_replaces_an_existing_file_only_on_request()
+    {
+        await StartWithLedgersAsync();
+        TakeBackup("paris");
+        var earlier = File.ReadAllBytes(Backup);
+
+        Assert.That(() => TakeBackup("paris"), Throws.InstanceOf<FaultException>().With.Message.Contains("FA-8400"));
+        Assert.That(File.ReadAllBytes(Backup), Is.EqualTo(earlier));
+
+        NodeBackup.Write(NodeFile.Read(NodeOf("paris")), Backup, Passphrase, TimeProvider.System, overwrite: true);
+        Assert.That(File.ReadAllBytes(Backup), Is.Not.EqualTo(earlier));
+    }
+
+    [Test]
     public async Task A_hospital_that_lost_its_disk_releases_nothing_before_its_ledger_and_its_officer_allow_it()
     {
         var olga = Office.Enrol(Role.Operator, "olga");
