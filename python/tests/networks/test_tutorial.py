@@ -21,6 +21,7 @@ class TutorialTests(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, FEDACTORS_PROGRAM=PROGRAM))
         self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
         printed = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        propose = self.enterContext(mock.patch("fedactors.propose"))
         names: dict = {}
 
         exec("\n".join(re.findall(r"```python\n(.*?)```", page, re.DOTALL)), names)
@@ -29,3 +30,7 @@ class TutorialTests(unittest.TestCase):
         self.assertRegex(printed.getvalue(), r"AUROC at Jena: [01]\.\d\d")
         self.assertEqual(names["external"].json["selectedHospitals"], ["jena"])
         self.assertEqual(len(names["risks"]), 4)
+        # Without a hub, writing the plan makes the same checks as proposing it.
+        plan = {**propose.call_args.args[0], "people": ["ada"]}
+        study = names["fa"].write_study(plan, "lesions", dictionary=names["fit"].folder / "dictionary.conf")
+        self.assertIn("jena", study.read_text(encoding="utf-8"))

@@ -22,7 +22,7 @@ public sealed record ParticipationRules
     [Caption("Share of hospitals per round")]
     public double Fraction { get; init; } = 1;
 
-    [Setting("Longest time from the opening of a round until its hospitals are fixed. For model.kind = external, 24h "
+    [Setting("Longest time from the opening of a round until its hospitals are fixed. For a script or a network, 24h "
         + "is the default.", Default = "60s", Minimum = 0.1, Maximum = 30 * SettingAttribute.Day)]
     [Caption("Round timeout")]
     public TimeSpan Deadline { get; init; } = TimeSpan.FromMinutes(1);

@@ -22,6 +22,10 @@ public sealed class NeighbourFuzzTests : IDisposable
         var fuzzer = new NeighbourFuzzer();
         foreach (var seed in ListSeeds(NeighbourFuzzer.SeedsForAll))
             await fuzzer.RunAsync(seed);
+        // A new setting changes what each seed draws, so a rare step can need further seeds.
+        var further = Enumerable.Range(NeighbourFuzzer.SeedsForAll, 2 * NeighbourFuzzer.SeedsForAll);
+        foreach (var seed in further.TakeWhile(_ => fuzzer.Coverage.ListMissing().Any()))
+            await fuzzer.RunAsync(seed);
 
         var coverage = fuzzer.Coverage;
         await TestContext.Out.WriteLineAsync($"{coverage}");
