@@ -107,7 +107,7 @@ internal static class JobAdmission
         var terms = signed.Terms;
         signed.Compiled.CheckTerms();
         var isSound = terms.Study == study.Name && signed.Compiled.Start == JobStart.None && signed.Outline.IsValid();
-        if (!isSound || signed.Compiled.Length > StudyRules.MaxStudyDuration
+        if (!isSound || signed.Compiled.Length > StudyRules.MaxLength
             || signed.Snapshots.Length > study.Hospitals.Length)
             return [new Fault(
                 JobFaults.JobBeyondStudy, "The job was not created for this study, or it is too long.", "job",

@@ -10,7 +10,7 @@ namespace FedActors.Protocol.Studies;
 public static class StudyRules
 {
     /// <summary>The most characters in all texts of a study together. One message carries them.</summary>
-    public const int MaxStudyDuration = 1 << 20;
+    public const int MaxLength = 1 << 20;
 
     /// <summary>The most characters in the name of a column.</summary>
     public const int MaxColumnLength = 200;
@@ -57,9 +57,9 @@ public static class StudyRules
                 Invariant($"Write a whole number from 1 to {MaxMinimumCount:#,0}."));
         if (plan.Jobs.Length > MaxPlanned)
             yield return OutOfRange("jobs", $"Plan at most {MaxPlanned} jobs.");
-        if (plan.Length > MaxStudyDuration)
+        if (plan.Length > MaxLength)
             yield return OutOfRange("jobs",
-                Invariant($"A study has at most {MaxStudyDuration:#,0} characters. Plan fewer jobs."));
+                Invariant($"A study has at most {MaxLength:#,0} characters. Plan fewer jobs."));
         else if (plan.Jobs.Select(job => CheckFiles(job.Terms, plan)).OfType<string>().FirstOrDefault() is { } mistake)
             yield return OutOfRange("jobs", UntrustedText.Sanitize(mistake));
         var names = plan.Jobs.CountBy(job => job.Terms.Name, StringComparer.OrdinalIgnoreCase);

@@ -172,7 +172,7 @@ public sealed class CostlyProposalTests
     // A request that passes its trial is read once more.
     private static RequestVerdict? RequireCheap(Func<RequestVerdict?> ask, ParsingLimit limit, string description)
     {
-        const long ForText = 32 * StudyRules.MaxStudyDuration;
+        const long ForText = 32 * StudyRules.MaxLength;
         var bytes = GC.GetAllocatedBytesForCurrentThread();
         var time = ThreadClock.Read();
         var answer = ask();
@@ -196,7 +196,7 @@ public sealed class CostlyProposalTests
         }
         var form = CostlyJob.Forms.GetAt(random.Next(CostlyJob.Forms.Count)).Key;
         var compiled = job.Compile(form, hasNoise: random.Next(3) == 0);
-        var copies = Math.Clamp(StudyRules.MaxStudyDuration / (compiled.Length + 10), 1, 100);
+        var copies = Math.Clamp(StudyRules.MaxLength / (compiled.Length + 10), 1, 100);
         var plan = ReadingHospital.Plan("costly");
         description.Add(form);
         return random.Next(5) switch
