@@ -55,8 +55,10 @@ def open_scan(files: Sequence[bytes], is_mask: bool = False, size: Sequence[int]
 def check_size(height: int, width: int, planes: int) -> None:
     if min(height, width, planes) < 1:
         raise ImageError("The file has no pixels.")
-    if height * width > MAX_PIXELS or height * width * planes > MAX_VALUES:
-        raise ImageError("The image is too large.")
+    if height * width > MAX_PIXELS:
+        raise ImageError(f"The image is too large: a slice can have {MAX_PIXELS:,} pixels. Shrink it or cut it up.")
+    if height * width * planes > MAX_VALUES:
+        raise ImageError(f"The image is too large: it can have {MAX_VALUES:,} values. Shrink it or cut it up.")
 
 
 def _read_picture(file: bytes, is_mask: bool, size: Sequence[int] | None) -> Scan:
@@ -152,7 +154,7 @@ def _read_nifti(file: bytes) -> Scan:
     width, height, depth, *channels = header.get_data_shape() + (1, 1)
     check_size(height, width, depth * math.prod(channels))
     if header.get_data_offset() > _MAX_HEADER_BYTES:
-        raise ImageError("The image is too large.")
+        raise ImageError(f"The NIfTI header is too large: it can have {_MAX_HEADER_BYTES >> 20} MiB.")
     is_colour = header.get_data_dtype().names == ("R", "G", "B")
     if not is_colour and header.get_data_dtype().kind not in "iuf":
         raise ImageError("The file's type of numbers is not supported.")

@@ -57,7 +57,8 @@ public sealed class ScriptSection(HoconReader section)
         {
             section.Report(InputFaults.ValueOutOfRange, UntrustedText.Sanitize(e.Message), key,
                 "Copy the files below the job file's folder, or specify another folder in model.folder. Use only ASCII "
-                + "letters, digits, '.', '-' and '_' in their names.");
+                + "letters, digits, '.', '-' and '_' in their names. If the files are too many or too large, list only "
+                + "those that the script needs.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -10,6 +10,7 @@ using FedActors.Learning.Models;
 using FedActors.Learning.Networks;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
+using FedActors.Protocol.Studies;
 using FedActors.Tables.Inputs;
 
 namespace FedActors.Learning.Export;
@@ -44,13 +45,17 @@ public sealed record NetworkFile(NetworkDescription Description, ModelLayout Lay
 
     /// <summary>Reads a whole file.</summary>
     /// <param name="file">Can seek.</param>
-    /// <exception cref="FormatException">The Python package of this version has not written it.</exception>
+    /// <exception cref="FormatException">The Python package of this version has not written it, or no job could
+    /// attach it.</exception>
     public static NetworkFile Read(Stream file)
     {
         var header = Safetensors.ReadHeader(file);
         var metadata = ReadMetadata(header.Texts);
-        var graph = new byte[GetGraphLength(header, metadata)];
-        var weights = new byte[file.Length - graph.Length];
+        var graphLength = GetGraphLength(header, metadata);
+        if (Math.Max(graphLength, file.Length - graphLength) > AttachedFile.MaxBytes)
+            throw new FormatException(Safetensors.TooLarge);
+        var graph = new byte[graphLength];
+        var weights = new byte[file.Length - graphLength];
         file.Position = 0;
         file.ReadExactly(graph);
         file.ReadExactly(weights);

@@ -18,6 +18,9 @@ namespace FedActors.Learning.Export;
 /// <summary>Reads and writes models as safetensors files.</summary>
 public static class Safetensors
 {
+    internal const string TooLarge = "The model is too large. Its frozen and its trained weights can each have at most "
+        + "1 GiB.";
+
     private const int MaxHeaderLength = 1 << 24;
     private const string MetadataKey = "__metadata__";
     private const string OffsetsKey = "data_offsets";
@@ -182,9 +185,13 @@ public static class Safetensors
             var metadataJson = header.RootElement.TryGetProperty(MetadataKey, out var found) ? found.Clone() : default;
             return new Header(file.Position, stored, metadataJson);
         }
+        catch (OverflowException)
+        {
+            throw new FormatException(TooLarge);
+        }
         catch (Exception e)
             when (e is EndOfStreamException or JsonException or KeyNotFoundException or InvalidOperationException
-                or OverflowException or IndexOutOfRangeException)
+                or IndexOutOfRangeException)
         {
             throw new FormatException("This is not a safetensors file.");
         }

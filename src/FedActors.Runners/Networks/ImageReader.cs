@@ -17,7 +17,7 @@ internal sealed class ImageReader(PythonEnvironment environment, ImmutableArray<
     : IAsyncDisposable
 {
     private const int MaxBytes = 1 << 30;
-    private const string NotFound = "The file is missing, larger than 1 GB, or outside the dataset's folder.";
+    private const string NotFound = "The file is missing, larger than 1 GiB, or outside the dataset's folder.";
 
     private readonly ZippedFiles _zipped = new(folders);
     private readonly OpenArchives _archives = new();
