@@ -1,9 +1,13 @@
+using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Cli.Tests;
 
-/// <summary>Goes past each limit that docs/concepts/limits.md states. UserQuotaTests has those of the hub.</summary>
+/// <summary>Goes past the limits that docs/concepts/limits.md states. The limits that no command reaches on its own
+/// have their capped tests next to their components.</summary>
 [Category("Slow")]
 [NonParallelizable]
 [CappedCost]
@@ -13,35 +17,75 @@ public sealed class LimitsTests : IDisposable
     private const string Regression = "analysis = regression, family = binomial";
     private const int LongCell = 5_000_000;
 
-    private static readonly string Page = File.ReadAllText(Path.Combine(Fedactors.Root, "docs/concepts/limits.md"));
+    // CappedCost does not see another process, so this one caps itself.
+    private static readonly string CappedPython = $$"""
+        import io, json, pathlib, resource
+        resource.setrlimit(resource.RLIMIT_DATA, [{{CappedCostAttribute.MaxBytes}}] * 2)
+        resource.setrlimit(resource.RLIMIT_CPU, [{{CappedCostAttribute.MaxSeconds}}] * 2)
+
+        def read(*shape):
+            import fedactors, nibabel
+            header = nibabel.Nifti1Header()
+            header.set_data_shape(shape)
+            pathlib.Path("scan.nii").write_bytes(header.binaryblock)
+            fedactors.read_image("scan.nii", fedactors.Image("scan", (1, 2, 2, 2)))
+
+        def check(operations):
+            from fedactors.networks._network import Network, NetworkFile
+            graphs = {"loss": {"nodes": [{"op": "relu", "inputs": [0]}] * operations} }
+            network = dict(format=1, images=[], terms=["x"], outcome="binary", trained=["w"], graphs=graphs)
+            tensors = {"__metadata__": {"network": json.dumps(network)}, "w": {"dtype": "F32", "shape": [1]} }
+            header = json.dumps(tensors).encode()
+            Network(NetworkFile(io.BytesIO(len(header).to_bytes(8, "little") + header)))
+        """;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("fedactors-limits-").FullName;
 
     private static IEnumerable<TestCaseData> Jobs =>
     [
-        Case("characters", $"# {new string('x', 1 << 20)}", "FA-1061", "1,048,576"),
-        Case("keys", Repeat(50_001, k => $"k{k}=1", "\n"), "FA-1061", "50,000"),
-        Case("sections", Repeat(10_000, _ => "a{", "") + new string('}', 10_000), "FA-1061", "64"),
-        Case("brackets", Fit($"{new string('(', 10_000)}x0{new string(')', 10_000)}"), "FA-8134", "600"),
-        Case("long sum", Fit($"I({Repeat(10_000, _ => "x0", "+")})"), "FA-8134", "600"),
+        Case("characters", $"# {new string('x', 1 << 20)}", "FA-1061", "1,048,576 characters"),
+        Case("keys", Repeat(50_001, k => $"k{k}=1", "\n"), "FA-1061", "50,000 keys"),
+        Case("sections", Repeat(10_000, _ => "a{", "") + new string('}', 10_000), "FA-1061", "64 levels",
+            wording: "64 sections or lists"),
+        Case("brackets", Fit($"{new string('(', 10_000)}x0{new string(')', 10_000)}"), "FA-8134", "600 terms"),
+        Case("long sum", Fit($"I({Repeat(10_000, _ => "x0", "+")})"), "FA-8134", "600 terms"),
         Case("doubling variables", $"{Fit("v30")}, variables {{ v0.is = x0, "
             + $"{Repeat(30, k => $"v{k + 1}.is = \"v{k} + v{k}\"", ", ")} }}", "FA-8134", "512 MiB"),
         Case("declared levels", $"{Fit("code")}, dictionary {{ died.type = boolean, code {{ type = category, "
-            + $"values = [{Repeat(23_171, k => $"c{k}", ",")}] }} }}", "FA-8134", "23,170"),
+            + $"values = [{Repeat(23_171, k => $"c{k}", ",")}] }} }}", "FA-8134", "23,170 items"),
         Case("interaction", Fit($"({Sum(20)})^20"), "FA-1070", "5 variables"),
-        Case("groups", Fit($"({Sum(20)})^5"), "FA-4100", "60,000"),
+        Case("groups", Fit($"({Sum(20)})^5"), "FA-4100", "60,000 groups"),
         Case("coefficients", Fit($"({Sum(20)})^3"), "FA-1070", "500 coefficients"),
         Case("cells", $"analysis = describe, inputs = [code], by = died, dictionary {{ died.type = boolean, code {{ "
-            + $"type = category, values = [{Repeat(4000, k => $"c{k}", ",")}] }} }}", "FA-4100", "10,000"),
-        Case("rounds", "target = died, training.rounds = 1000001", "FA-1005", "1,000,000"),
-        Case("weights", "target = died, model { kind = mlp, hidden = [65536, 65536] }", "FA-1005", "100,000,000"),
+            + $"type = category, values = [{Repeat(4000, k => $"c{k}", ",")}] }} }}", "FA-4100", "10,000 cells",
+            wording: "at most 10,000"),
+        Case("rounds", "target = died, training.rounds = 1000001", "FA-1005", "1,000,000 rounds",
+            wording: "from 1 to 1,000,000"),
+        Case("weights", "target = died, model { kind = mlp, hidden = [65536, 65536] }", "FA-1005", "100,000,000 numbers"),
     ];
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
+    [Test]
+    public void Each_limit_on_the_page_is_named_by_a_capped_test()
+    {
+        var capped = Directory.EnumerateDirectories(Path.Combine(Fedactors.Root, "tests"), "*.Tests")
+            .SelectMany(project => Directory.EnumerateFiles(project, "*Tests.cs", SearchOption.AllDirectories))
+            .Select(File.ReadAllText)
+            .Where(source => source.Contains("[CappedCost]", StringComparison.Ordinal));
+        var sources = string.Concat(capped);
+
+        var untried = LimitsPage.Limits.CountBy(limit => limit)
+            .Where(stated => sources.AsSpan().Count($"\"{stated.Key}\"") < stated.Value);
+
+        Assert.That(LimitsPage.Limits, Is.Not.Empty);
+        Assert.That(untried, Is.Empty);
+    }
+
     [TestCaseSource(nameof(Jobs))]
-    public void A_job_past_a_limit_is_refused_with_that_limit(string keys, string code, string limit) =>
-        AssertNames(Simulate(keys, rows: 300), code, limit);
+    public void A_job_past_a_limit_is_refused_with_that_limit(
+        string keys, string code, string limit, string? wording) =>
+        AssertNames(Simulate(keys, rows: 300), code, limit, wording);
 
     [TestCase($"{Regression}, formula = \"died ~ code\"")]
     [TestCase($"{Regression}, formula = \"died ~ x0\", where = \"code == 'c1'\"")]
@@ -61,7 +105,7 @@ public sealed class LimitsTests : IDisposable
 
         var error = Simulate(keys, rows: 120, columns: 60);
 
-        AssertNames(error, "FA-4100", "3 patients per coefficient");
+        AssertNames(error, "FA-4100", "3 patients");
         Assert.That(error, Does.Contain("Aggregation 1: The model has 61 coefficients"));
     }
 
@@ -84,7 +128,7 @@ public sealed class LimitsTests : IDisposable
 
         var error = Fedactors.RunHere("data", "describe", In("notes.csv")).Error;
 
-        AssertNames(error, "FA-2050", "4,194,304");
+        AssertNames(error, "FA-2050", "4,194,304 bytes");
         Assert.That(error, Does.Contain($"Line {row + 2} ").And.Contain("max_line_size").And.Not.Contain("secret"));
         Assert.That(SimulateQuery("analysis = describe, inputs = [age]",
             $"FROM read_csv('notes.csv', max_line_size = {LongCell + 100})"), Does.Not.Contain("FA-2050"));
@@ -100,11 +144,75 @@ public sealed class LimitsTests : IDisposable
 
         var error = Fedactors.RunHere("data", "describe", In("notes.json")).Error;
 
-        AssertNames(error, "FA-2050", "16,777,216");
+        AssertNames(error, "FA-2050", "16,777,216 bytes");
         Assert.That(error, Does.Contain("maximum_object_size = BYTES"));
         Assert.That(SimulateQuery("analysis = describe, inputs = [age]",
                 "SELECT hospital, age FROM read_json('notes.json', maximum_object_size = 35000000)"),
             Does.Not.Contain("FA-2050"));
+    }
+
+    [TestCase(200, 0, "200 files")]
+    [TestCase(1, AttachedFile.MaxBytes + 1, "1 GiB")]
+    public void A_scripts_files_past_a_limit_are_refused_with_that_limit(int files, long bytes, string limit)
+    {
+        File.WriteAllText(In("train.py"), "");
+        Directory.CreateDirectory(In("more"));
+        for (var file = 0; file < files; file++)
+        {
+            using var sparse = File.Create(In($"more/{file}.bin"));
+            sparse.SetLength(bytes);
+        }
+
+        var error = Simulate("target = died, model { kind = script, run = train.py, files = [more] }", rows: 300);
+
+        AssertNames(error, "FA-1005", limit);
+    }
+
+    [TestCase(AttachedFile.MaxBytes)]
+    [TestCase(3 * AttachedFile.MaxBytes)]
+    public void A_network_past_the_limit_of_a_file_is_refused_before_it_is_read(long frozenBytes)
+    {
+        var network = JsonSerializer.Serialize("""
+            {"format": 1, "images": [], "mask": null, "terms": ["x0"], "outcome": "binary", "outputs": 1,
+             "trained": ["w"], "graphs": {"prediction": {"nodes": []}}}
+            """);
+        var header = Encoding.UTF8.GetBytes($$"""
+            {"__metadata__": {"network": {{network}} },
+             "frozen": {"dtype": "F32", "shape": [{{frozenBytes / 4}}], "data_offsets": [0, {{frozenBytes}}]},
+             "w": {"dtype": "F32", "shape": [1], "data_offsets": [{{frozenBytes}}, {{frozenBytes + 4}}]} }
+            """);
+        using (var file = new BinaryWriter(File.Create(In("network.safetensors"))))
+        {
+            file.Write((long)header.Length);
+            file.Write(header);
+            file.BaseStream.SetLength(file.BaseStream.Position + frozenBytes + 4);
+        }
+
+        var error = Simulate("target = died, inputs = [x0], model { kind = torch, file = network.safetensors }", 300);
+
+        Assert.That(error, Does.Contain("FA-1004").And.Contain("at most 1 GiB"));
+    }
+
+    [TestCase("read(8193, 8192, 1)", "67,108,864 pixels")]
+    [TestCase("read(4096, 4096, 17)", "268,435,456 values")]
+    [TestCase("check(50_001)", "50,000 operations")]
+    [Category(Needs.Programs)]
+    [Platform(Include = "Linux")]
+    public async Task The_Python_package_refuses_an_image_or_graph_past_a_limit(string call, string limit)
+    {
+        Needs.RequireProgram(Needs.TorchPython, "tests/environment.yml");
+        File.WriteAllText(In("limit.py"), $"{CappedPython}\n{call}");
+        var start = new ProcessStartInfo(Needs.TorchPython, ["-B", "limit.py"])
+        {
+            WorkingDirectory = _folder,
+            RedirectStandardError = true,
+            Environment = { ["PYTHONPATH"] = Path.Combine(Fedactors.Root, "python"), ["OMP_NUM_THREADS"] = "1" },
+        };
+
+        using var python = Process.Start(start)!;
+        var traceback = await python.StandardError.ReadToEndAsync();
+
+        LimitsPage.AssertNames(traceback.TrimEnd().Split('\n')[^1], limit);
     }
 
     [Test]
@@ -134,8 +242,20 @@ public sealed class LimitsTests : IDisposable
         AssertNames($"{faults.Single()}", "FA-1005", limit);
     }
 
-    private static TestCaseData Case(string name, string keys, string code, string limit) =>
-        new TestCaseData(keys, code, limit).SetArgDisplayNames(name);
+    [Test]
+    public void A_study_with_too_much_text_is_refused_with_that_limit()
+    {
+        var job = Client.JobFiles.JobFile.FromText(SmallFederation.JobText("j", "analysis = describe"), "j", []);
+        var half = new CompiledJob(job.Compile().Terms, new string('#', StudyRules.MaxLength / 2));
+        var plan = PaperStudy.Plan("ward", [new("a")]) with { Jobs = [half.Rename("one"), half.Rename("two")] };
+
+        var faults = StudyRules.FindFaults(new SignedStudy(default, plan, plan.People[0], default));
+
+        AssertNames($"{faults.Single()}", "FA-1005", "1,048,576 characters");
+    }
+
+    private static TestCaseData Case(string name, string keys, string code, string limit, string? wording = null) =>
+        new TestCaseData(keys, code, limit, wording).SetArgDisplayNames(name);
 
     private static string Repeat(int count, Func<int, string> write, string separator) =>
         string.Join(separator, Enumerable.Range(0, count).Select(write));
@@ -144,12 +264,10 @@ public sealed class LimitsTests : IDisposable
 
     private static string Fit(string terms) => $"{Regression}, formula = \"died ~ {terms}\"";
 
-    private static void AssertNames(string error, string code, string limit)
+    private static void AssertNames(string error, string code, string limit, string? wording = null)
     {
-        Assert.That(Plain(error), Does.Contain(code).And.Contain(Plain(limit)));
-        Assert.That(Page, Does.Contain(limit));
-
-        static string Plain(string text) => text.Replace(",", "", StringComparison.Ordinal);
+        Assert.That(error, Does.Contain(code));
+        LimitsPage.AssertNames(error, limit, wording);
     }
 
     private string Simulate(string keys, int rows, int columns = 20)

@@ -1,5 +1,6 @@
 using FedActors.Hospital.Connection;
 using FedActors.Infrastructure.Faults;
+using FedActors.Infrastructure.Transport;
 using FedActors.Protocol.Cryptography;
 using FedActors.Protocol.Faults;
 using FedActors.Protocol.Identity;
@@ -145,6 +146,26 @@ public sealed class ConnectionMachineTests : IDisposable
 
         Assert.That(effects, Does.Contain(new Effect.Stop(former)));
         Assert.That(effects.OfType<AskHub>().Single().Question, Is.InstanceOf<SessionHello>());
+    }
+
+    [Test]
+    [NonParallelizable]
+    [CappedCost]
+    public void Only_a_message_past_the_limit_ends_the_session()
+    {
+        AttachTo(term: 1);
+        var session = Last<MailRequested>().Session;
+        var peer = Members.Keys[Berlin].Public;
+        var hub = new SessionEndpoint(session, Berlin, isHospital: false, Members.HubKey, peer, cap: 0);
+        Assert.That(Deliver(4 << 20).OfType<AskHub>().Single().Question, Is.InstanceOf<MailRequested>());
+
+        var effects = Deliver((4 << 20) + 1);
+
+        Assert.That(effects.OfType<AskHub>().Single().Question, Is.InstanceOf<SessionHello>());
+        var logged = effects.OfType<Effect.Log>().First();
+        LimitsPage.AssertNames($"{logged.Values[^1]}", "4 MiB", wording: "4,194,304 bytes");
+
+        Effect[] Deliver(int bytes) => Answer<MailRequested>(new Mail([.. hub.Seal(1, "kind", new byte[bytes])]));
     }
 
     private void AttachTo(int term)

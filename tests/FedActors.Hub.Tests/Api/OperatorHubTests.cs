@@ -74,6 +74,8 @@ public sealed class OperatorHubTests : ActorTest
     }
 
     [Test]
+    [NonParallelizable]
+    [CappedCost]
     public async Task A_used_up_quota_blocks_no_pause_no_abort_and_no_list()
     {
         var hub = StartHub(JobStage.Running, fault: null).Hub with { Caller = new Caller("olga", Role.Operator) };
@@ -85,6 +87,7 @@ public sealed class OperatorHubTests : ActorTest
         var refused = Assert.ThrowsAsync<FaultException>(() => Text(hub, new OperatorRequest.ResumeJob("small")))!;
 
         Assert.That(refused.Faults.Single().Number, Is.EqualTo(HubFaults.QuotaReached));
+        LimitsPage.AssertNames($"{refused.Faults.Single()}", "1,000 audited", wording: "1,000 entries");
         Assert.That(await Text(hub, new OperatorRequest.PauseJob("small")), Does.Contain("will pause"));
         Assert.That(await Text(hub, new OperatorRequest.AbortJob("small")), Does.Contain("will end"));
         Assert.That(await Text(hub, new OperatorRequest.ListJobs()), Does.Contain("small"));

@@ -151,6 +151,23 @@ public sealed class GatewayMachineTests : IDisposable
         Assert.That(effects.OfType<Effect.Log>().Single().Severity, Is.EqualTo(Severity.Error));
     }
 
+    [Test]
+    [NonParallelizable]
+    [CappedCost]
+    public void Only_a_message_past_the_limit_breaks_the_session()
+    {
+        Assert.That(ListSent(Post(2 << 20)), Has.None.InstanceOf<Broken>());
+
+        var effects = Post((2 << 20) + 1);
+
+        Assert.That(ListSent(effects), Has.One.InstanceOf<Broken>());
+        var logged = effects.OfType<Effect.Log>().Single();
+        LimitsPage.AssertNames($"{logged.Values[^1]}", "2 MiB", wording: "2,097,152 bytes");
+
+        Effect[] Post(int bytes) =>
+            [.. _berlin.Seal(1, "kind", new byte[bytes]).SelectMany(piece => Handle(new Posted(Berlin, [piece])))];
+    }
+
     private static RoundProtocol.AttemptClosed Closing(int round) => new(new RoundId("job", round, 1));
 
     private static object[] ListSent(Effect[] effects) => [.. effects.OfType<Effect.Send>().Select(one => one.Message)];

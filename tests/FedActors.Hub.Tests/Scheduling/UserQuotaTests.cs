@@ -1,6 +1,7 @@
 using FedActors.Hub.Faults;
 using FedActors.Hub.Scheduling;
 using FedActors.Protocol.Cryptography;
+using FedActors.Protocol.Faults;
 using FedActors.Protocol.Studies;
 
 namespace FedActors.Hub.Tests.Scheduling;
@@ -28,21 +29,22 @@ public sealed class UserQuotaTests
             Apply(new SchedulerEvent.StudyProposed(Now, new SignedStudy(default, Study, "ada", default)));
         }
 
-        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(HubFaults.QuotaReached));
+        AssertNames(Ada.Check(Study), "100 studies");
+        AssertNames(Ada.Check(Study), "30 days");
         Assert.That(new UserQuota(_state, "sam", Now).Check(Study), Is.Null);
         Assert.That(new UserQuota(_state, "ada", Now.AddDays(UserQuota.Days)).Check(Study), Is.Null);
     }
 
-    [TestCase(UserQuota.MaxUnfinished, 0)]
-    [TestCase(4, UserQuota.MaxFileBytes / 4)]
-    public void A_job_that_ends_makes_room_for_the_next_job_and_its_files(int fitting, long bytes)
+    [TestCase(UserQuota.MaxUnfinished, 0, "200 unfinished")]
+    [TestCase(4, UserQuota.MaxFileBytes / 4, "8 GiB")]
+    public void A_job_that_ends_makes_room_for_the_next_job_and_its_files(int fitting, long bytes, string limit)
     {
         for (var i = 0; i < fitting; i++)
         {
             Assert.That(Ada.Check(Submit($"{i}", bytes: bytes)), Is.Null);
             Apply(Submit($"{i}", bytes: bytes));
         }
-        Assert.That(Ada.Check(Submit("next", bytes: bytes))?.Number, Is.EqualTo(HubFaults.QuotaReached));
+        AssertNames(Ada.Check(Submit("next", bytes: bytes)), limit);
 
         Apply(new SchedulerEvent.JobEnded(Now, "0", JobStage.Aborted, ""));
 
@@ -60,7 +62,7 @@ public sealed class UserQuotaTests
         }
         Assert.That(Ada.Check(job), Is.Null);
         Apply(job);
-        Assert.That(Ada.Check(Study)?.Number, Is.EqualTo(HubFaults.QuotaReached));
+        AssertNames(Ada.Check(Study), "32 MiB");
 
         Apply(new SchedulerEvent.JobEnded(Now, "long", JobStage.Done, ""));
 
@@ -76,6 +78,12 @@ public sealed class UserQuotaTests
 
         Assert.That(Ada.Check(next)?.Number, Is.EqualTo(HubFaults.QuotaReached));
         Assert.That(Ada.Check(full with { Version = 2, Jobs = [next.Signed.Compiled] }), Is.Null);
+    }
+
+    private static void AssertNames(Fault? fault, string limit)
+    {
+        Assert.That(fault?.Number, Is.EqualTo(HubFaults.QuotaReached));
+        LimitsPage.AssertNames($"{fault}", limit);
     }
 
     private static SchedulerEvent.JobSubmitted Submit(string job, int characters = 1, long bytes = 0)

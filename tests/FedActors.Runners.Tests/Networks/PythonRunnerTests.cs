@@ -72,6 +72,27 @@ public sealed class PythonRunnerTests : IDisposable
     }
 
     [Test]
+    [NonParallelizable]
+    [CappedCost]
+    public async Task A_file_or_series_past_the_limit_is_skipped_unread([Values("scan", "series")] string name)
+    {
+        Directory.CreateDirectory(Path.Combine(_folder, "series"));
+        WriteSparse("scan", (1L << 30) + 1);
+        foreach (var slice in Enumerable.Range(0, 5))
+            WriteSparse($"series/{slice}", 1L << 29);
+        await using var runner = Open();
+
+        Assert.That(await ReadAsync(runner, name), Is.Null);
+        LimitsPage.AssertNames(_log.Single(), "1 GiB");
+
+        void WriteSparse(string path, long bytes)
+        {
+            using var file = File.Create(Path.Combine(_folder, path));
+            file.SetLength(bytes);
+        }
+    }
+
+    [Test]
     public async Task A_worker_can_put_no_link_where_the_node_would_find_it()
     {
         var python = Path.Combine(_folder, "python");
