@@ -61,7 +61,8 @@ public sealed class LimitsTests : IDisposable
             wording: "at most 10,000"),
         Case("rounds", "target = died, training.rounds = 1000001", "FA-1005", "1,000,000 rounds",
             wording: "from 1 to 1,000,000"),
-        Case("weights", "target = died, model { kind = mlp, hidden = [65536, 65536] }", "FA-1005", "100,000,000 numbers"),
+        Case("weights", "target = died, model { kind = mlp, hidden = [65536, 65536] }", "FA-1005",
+            "100,000,000 numbers"),
     ];
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
