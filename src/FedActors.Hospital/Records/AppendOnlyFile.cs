@@ -28,6 +28,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
 
     // The threads of one process queue here, so only another process makes a writer wait for the file's lock.
     private readonly Lock _gate = new();
+    private CheckedLines? _checked;
 
     /// <summary>The file of the lines.</summary>
     public string LinesPath { get; } = Path.Combine(folder, $"{name}.jsonl");
@@ -59,17 +60,14 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     }
 
     /// <summary>Whether a reader may continue after a head, because the file still begins with the bytes that gave it.
-    /// Checks every link again, but parses no entry. It throws nothing: a new reader finds the cause.</summary>
+    /// Checks every byte again, but parses no entry. It throws nothing: a new reader finds the cause.</summary>
     public bool IsUnchangedUpTo(FileHead head)
     {
         try
         {
             var storedHead = ReadStoredHead();
             using var lines = OpenLines(FileAccess.Read);
-            Digest? link = default(Digest);
-            foreach (var bytes in SplitLines(lines, head.Bytes))
-                link = link is { } previous ? ChainedEntry<T>.CheckLink(bytes, previous) : null;
-            return link == head.Link && (storedHead == head || storedHead.Entries > head.Entries);
+            return BeginsWith(lines, head) && (storedHead == head || storedHead.Entries > head.Entries);
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
         {
@@ -243,6 +241,37 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
             yield return [.. line];
     }
 
+    // One hash over lines whose links were right is several times cheaper than a hash for each line.
+    private bool BeginsWith(Stream lines, FileHead head)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        if (_checked is { } known && known.Head == head)
+        {
+            AppendBytes(hash, lines, head.Bytes);
+            return hash.GetCurrentHash().SequenceEqual(known.Sha256);
+        }
+        Digest? link = default(Digest);
+        foreach (var bytes in SplitLines(lines, head.Bytes))
+        {
+            hash.AppendData(bytes);
+            link = link is { } previous ? ChainedEntry<T>.CheckLink(bytes, previous) : null;
+        }
+        if (link != head.Link)
+            return false;
+        _checked = new CheckedLines(head, hash.GetCurrentHash());
+        return true;
+    }
+
+    private static void AppendBytes(IncrementalHash hash, Stream lines, long length)
+    {
+        var buffer = new byte[Math.Min(BufferBytes, length)];
+        while (length > 0 && lines.Read(buffer, 0, (int)Math.Min(buffer.Length, length)) is > 0 and var read)
+        {
+            hash.AppendData(buffer, 0, read);
+            length -= read;
+        }
+    }
+
     private FileHead AddLine(FileStream lines, FileHead head, DateTimeOffset time, T entry)
     {
         var salt = RandomNumberGenerator.GetHexString(SaltDigits, lowercase: true);
@@ -262,4 +291,7 @@ internal sealed class AppendOnlyFile<T>(string folder, string name, JsonSerializ
     // The system frees the lock when its process ends, also after kill -9.
     private FileStream LockHead(FileAccess access) =>
         FolderLock.WaitToOpen(() => new FileStream(HeadPath, FileMode.Open, access, FileShare.None, bufferSize: 0));
+
+    /// <param name="Sha256">Of all bytes up to the head.</param>
+    private sealed record CheckedLines(FileHead Head, byte[] Sha256);
 }

@@ -51,9 +51,10 @@ public sealed class ReleaseFileTests : IDisposable
     {
         Fill(2);
         var head = Record.Verify(_ => { });
+        var longLived = Record;
         foreach (var path in (string[])[Record.LinesPath, Record.HeadPath])
         {
-            Assert.That(Record.IsUnchangedUpTo(head), Is.True);
+            Assert.That(longLived.IsUnchangedUpTo(head), Is.True);
             var sound = File.ReadAllBytes(path);
             for (var at = 0; at < sound.Length; at++)
             {
@@ -62,6 +63,7 @@ public sealed class ReleaseFileTests : IDisposable
                 File.WriteAllBytes(path, changed);
                 AssertDamaged(() => ReadAll());
                 AssertDamaged(() => Record.Verify(_ => { }, after: Record.IsUnchangedUpTo(head) ? head : default));
+                Assert.That(longLived.IsUnchangedUpTo(head), Is.EqualTo(Record.IsUnchangedUpTo(head)));
             }
             File.WriteAllBytes(path, sound);
         }
