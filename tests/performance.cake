@@ -14,8 +14,10 @@ Task("Benchmarks").Does(() =>
     PublishPackaged("tests/FedActors.Benchmarks", "linux-x64", benchmarks);
 });
 
-// Times each analysis, command and interface at two sizes, against R on the pooled table. It takes about 15 minutes, and
-// needs Debian's python3-pandas, r-cran-lme4, r-cran-mice and r-cran-processx. --cases=cox,python runs only some.
+// Times each analysis, command and interface at two sizes, against R or PyTorch on the pooled data. The commands that
+// need a hub run on a local federation, after 30 and after 300 jobs. It takes about 25 minutes, and needs
+// Debian's python3-pandas, r-cran-lme4, r-cran-mice and r-cran-processx, and the Python of tests/environment.yml in
+// artifacts/torch or FEDACTORS_PYTHON. --cases=cox,federation runs only some.
 Task("Breadth").IsDependentOn("Benchmarks").Does(() =>
 {
     var seed = HasArgument("seed") ? $"--seed {Argument<int>("seed")}" : "";

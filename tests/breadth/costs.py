@@ -12,6 +12,8 @@ from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAM = os.environ.setdefault("FEDACTORS_PROGRAM", str(ROOT / "artifacts/benchmarks/fedactors"))
+os.environ["BREADTH_FAMILY"] = str(os.getpid())
+os.environ["PYTHONPATH"] = str(ROOT / "python")
 sys.path.insert(0, str(ROOT / "python"))
 
 from fedactors._server import Server  # noqa: E402
@@ -27,6 +29,9 @@ sys.exit(os.waitstatus_to_exitcode(status))
 class Cost(NamedTuple):
     seconds: float
     megabytes: int
+
+    def since(self, before: Cost) -> Cost:
+        return Cost(self.seconds - before.seconds, self.megabytes)
 
 
 def run_cold(*command: str) -> tuple[Cost, str]:
@@ -48,13 +53,13 @@ class WarmProgram(Server):
         super().__init__(PROGRAM)
 
     def run(self, *arguments: str) -> Cost:
-        before = _read(self._process.pid).seconds
+        before = read_process(self._process.pid)
         answer = self.ask([*arguments, "--json"], b"")
         if answer.exit_code != 0:
             raise RuntimeError(f"{' '.join(arguments)} has failed: {answer.output}")
         # After a large job, the program ends to give its memory back.
-        after = _read(self._process.pid) if self.stays else _wait(self._process)
-        return Cost(after.seconds - before, after.megabytes)
+        after = read_process(self._process.pid) if self.stays else _wait(self._process)
+        return after.since(before)
 
     def close(self) -> None:
         self.stop()
@@ -64,18 +69,15 @@ def run_marked(*command: str) -> list[Cost]:
     """Runs a script that prints the line "mark" and then waits for a line. Each cost lies between two marks, and
     includes the programs that the script has started."""
     marks = []
-    environment = {**os.environ, "BREADTH_FAMILY": str(os.getpid())}
-    with subprocess.Popen(
-        command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment
-    ) as process:
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdin and process.stdout
         for line in process.stdout:
             if line.strip() == "mark":
-                marks.append(_read_family(os.getpid()))
+                marks.append(read_family())
                 print(file=process.stdin, flush=True)
     if process.returncode != 0:
         raise RuntimeError(f"{command[0]} has failed.")
-    return [Cost(after.seconds - before.seconds, after.megabytes) for before, after in zip(marks, marks[1:])]
+    return [after.since(before) for before, after in zip(marks, marks[1:])]
 
 
 def _wait(process: subprocess.Popen[bytes]) -> Cost:
@@ -84,18 +86,19 @@ def _wait(process: subprocess.Popen[bytes]) -> Cost:
     return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss // 1024)
 
 
-# A package may detach its program, which then is no child. But it keeps the environment.
-def _read_family(mark: int) -> Cost:
+def read_family() -> Cost:
+    """The cost so far of all running programs that this script has started, directly or not."""
+    # A package may detach its program, which then is no child. But it keeps the environment.
     costs = []
     for path in Path("/proc").glob("[0-9]*/environ"):
         with contextlib.suppress(OSError):
-            if f"BREADTH_FAMILY={mark}\0".encode() in path.read_bytes():
-                costs.append(_read(int(path.parent.name)))
+            if f"BREADTH_FAMILY={os.getpid()}\0".encode() in path.read_bytes():
+                costs.append(read_process(int(path.parent.name)))
     return Cost(sum(cost.seconds for cost in costs), sum(cost.megabytes for cost in costs))
 
 
-# The time includes the children that have ended. A process that has ended itself shows no memory.
-def _read(pid: int) -> Cost:
+def read_process(pid: int) -> Cost:
+    """The time includes the children that have ended. A process that has ended itself shows no memory."""
     ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]
     peak = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())
     return Cost(sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"), int(peak[1]) // 1024 if peak else 0)

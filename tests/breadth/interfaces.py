@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -10,6 +11,7 @@ from pathlib import Path
 import patients
 from cases import CASES
 from costs import PROGRAM, ROOT, Cost, run_cold, run_marked
+from federation import time_federation
 from runs import Row, time_r, write_job
 
 COLUMNS = 8
@@ -44,6 +46,8 @@ def time_commands(seed: int) -> Iterator[Row]:
         commands = {
             "simulate": (write_job(case, seed, *size), fit),
             "predict": (["predict", "result", "--data", table, "--out", "risks.csv", "--force"], None),
+            "adapt": (["adapt", "result", "--data", table, "--out", f"adapted-{size[0]}"], None),
+            "privacy plan": (["privacy", "plan", "job.conf", "--set", "job.privacy.epsilon=3"], None),
             "data describe": (["data", "describe", table], time_r("summary(d)", seed, *size)),
             "data mock": (["data", "mock", "mock.conf", "--patients", str(size[0]), "--out", f"mock-{table}"], None),
             "rehearse": (["rehearse", "job.conf", "--out", f"rehearsal-{size[0]}"], fit),
@@ -53,8 +57,20 @@ def time_commands(seed: int) -> Iterator[Row]:
             yield Row(f"fedactors {name}", size, run_cold(PROGRAM, *arguments)[0], in_r)
 
 
+def time_networks(seed: int) -> Iterator[Row]:
+    python = os.environ.setdefault("FEDACTORS_PYTHON", str(ROOT / "artifacts/torch/bin/python3"))
+    script = [python, "-B", str(Path(__file__).with_name("network.py"))]
+    for images in (300, 3_000):
+        folder = f"images-{images}"
+        run_cold(*script, "write", folder, str(seed), str(images))
+        pooled = run_cold(*script, "train", folder)[0].seconds
+        simulate = [PROGRAM, "simulate", f"{folder}/job.conf", "--fresh", "--no-comparison"]
+        for name, more in {"network": [], "private-network": ["--set", "job.privacy.epsilon=3"]}.items():
+            yield Row(name, f"{images:,} images", run_cold(*simulate, *more)[0], pooled)
+
+
 def time_python(seed: int) -> Iterator[Row]:
-    return _time_frames("Python", seed, "env", f"PYTHONPATH={ROOT / 'python'}", sys.executable, "-B", "-c", IN_PYTHON)
+    return _time_frames("Python", seed, sys.executable, "-B", "-c", IN_PYTHON)
 
 
 def time_r_package(seed: int) -> Iterator[Row]:
@@ -81,4 +97,11 @@ def _time_frames(language: str, seed: int, *command: str) -> Iterator[Row]:
             yield Row(f"{language}, {call} call", (rows, COLUMNS), cost, in_r)
 
 
-INTERFACES = {"commands": time_commands, "python": time_python, "r": time_r_package, "csharp": time_csharp}
+INTERFACES = {
+    "networks": time_networks,
+    "commands": time_commands,
+    "federation": time_federation,
+    "python": time_python,
+    "r": time_r_package,
+    "csharp": time_csharp,
+}

@@ -2,6 +2,7 @@
 
 Arguments name the cases, and default to all. Times are CPU seconds of one run. An analysis is simulated in a warm
 process, which has run the same job on fewer patients. R's time includes reading the file, but not starting R.
+A network's time in PyTorch includes starting it, as ours does.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from costs import WarmProgram
 from interfaces import INTERFACES
 from runs import WARM_UP_ROWS, Row, time_r, write_job
 
-HEADER = "| work | size | CPU seconds | peak MB | in R | ratio |\n|---|--:|--:|--:|--:|--:|"
+HEADER = "| work | size | CPU seconds | peak MB | in R or PyTorch | ratio |\n|---|--:|--:|--:|--:|--:|"
 
 
 def time_analysis(name: str, seed: int) -> Iterator[Row]:
@@ -40,7 +41,7 @@ def summarise(pairs: list[list[Row]]) -> None:
     print("\nThe worst analyses at the large size\n", HEADER, *compared[:5], sep="\n")
     if compared:
         print(f"\nGeometric mean of their ratios: {statistics.geometric_mean(row.ratio for row in compared):.2f}")
-    longer = [(usual, large) for usual, large in pairs if large.size[0] > usual.size[0]]
+    longer = [(usual, large) for usual, large in pairs if not CASES[usual.name].widens]
     for index, unit in enumerate(("time", "memory") if longer else ()):
         growth, name = max((large.cost[index] / usual.cost[index], large.name) for usual, large in longer)
         print(f"Ten times the patients took at most {growth:.1f} times the {unit} ({name}).")
@@ -56,8 +57,10 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="fedactors-breadth-") as folder:
         os.chdir(folder)
         for name in options.names:
-            rows = list(time_analysis(name, options.seed) if name in CASES else INTERFACES[name](options.seed))
-            print(*rows, sep="\n", flush=True)
+            rows = []
+            for row in time_analysis(name, options.seed) if name in CASES else INTERFACES[name](options.seed):
+                print(row, flush=True)
+                rows.append(row)
             if name in CASES:
                 pairs.append(rows)
     if pairs:

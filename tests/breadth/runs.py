@@ -15,9 +15,11 @@ WARM_UP_ROWS = 1_000
 
 class Row(NamedTuple):
     name: str
-    size: tuple[int, int]
+    size: tuple[int, int] | str
+    """Rows and columns, or a description."""
     cost: Cost
-    in_r: float | None
+    in_r: float | None = None
+    """For a network, the time in PyTorch."""
 
     @property
     def ratio(self) -> float:
@@ -25,7 +27,7 @@ class Row(NamedTuple):
 
     def __str__(self) -> str:
         against = f"{self.in_r:.2f} | {self.ratio:.2f}" if self.in_r else " | "
-        size = f"{self.size[0]:,} x {self.size[1]}"
+        size = self.size if isinstance(self.size, str) else f"{self.size[0]:,} x {self.size[1]}"
         return f"| {self.name} | {size} | {self.cost.seconds:.2f} | {self.cost.megabytes} | {against} |"
 
 
