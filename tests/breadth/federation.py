@@ -26,6 +26,7 @@ import fedactors as fa
 AGES = (30, 300)
 CALLS = 10
 VIEWS = 40
+TIMEOUT_SECONDS = 180
 HOSPITALS = ["bern", "graz", "lyon"]
 NODES = ["hub", *HOSPITALS]
 PEOPLE = ["researcher", "operator", "auditor"]
@@ -150,11 +151,18 @@ class Federation:
             port = console_port if name == "bern" else "off"
             _append(f"{name}/node.conf", f"node.hospital {{ console.port = {port}, datasets.ward {{ {dataset} }} }}")
 
-    def start(self) -> None:
+    def start(self) -> Row:
+        before = read_family()
         for name in NODES:
             with open(f"{name}.log", "w") as log:
                 command = [f"{PROGRAM}-node", "--config", f"{name}/node.conf"]
                 self._nodes[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while Path("hub.log").read_text().count("is now connected") < len(HOSPITALS):
+            if time.monotonic() > deadline:
+                raise RuntimeError(f"The hospitals have not connected: {Path('hub.log').read_text()[-1000:]}")
+            time.sleep(0.5)
+        return Row(f"fedactors-node, {len(NODES)} starts", "once", read_family().since(before))
 
     def time_once(self, commands: list[str]) -> Iterator[Row]:
         """Runs all commands, and reports the first of each kind."""
@@ -189,20 +197,20 @@ class Federation:
             node.kill()
             node.wait()
 
-    # A command fails until the nodes have started, or have received its study.
+    # A decision fails until its study has arrived.
     def _time(self, command: str, size: str) -> Row:
         words = command.split()
         variables = ["FEDACTORS_IDENTITY=researcher", "FEDACTORS_NEW_PASSPHRASE=only for this measurement"]
         if words[0] in ("backup", "restore"):
             variables.append("FEDACTORS_PASSPHRASE=only for this measurement")
-        deadline = time.monotonic() + 120
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while True:
             before = read_family()
             try:
                 own = run_cold("env", *variables, PROGRAM, *words)[0]
                 break
             except RuntimeError:
-                if words[1] not in ("propose", "approve", "refuse") or time.monotonic() > deadline:
+                if words[1] not in ("approve", "refuse") or time.monotonic() > deadline:
                     raise
                 time.sleep(2)
         name = " ".join(words[:1] if words[0] in ("join", "doctor", "backup", "restore") else words[:2])
@@ -217,7 +225,7 @@ def time_federation(seed: int) -> Iterator[Row]:
         _write_files()
         yield from federation.found(seed)
         yield from federation.time_once(PREPARING)
-        federation.start()
+        yield federation.start()
         yield from federation.time_once(PROPOSING)
         study = fa.study("ward", identity=os.path.abspath("researcher"))
         for first, age in zip((0, *AGES), AGES):
