@@ -1,4 +1,4 @@
-// dotnet cake --target=Performance writes docs/reference/benchmarks.md from one run. It takes about 45 minutes. Use a Linux
+// dotnet cake --target=Performance writes the two pages of figures from one run. It takes about 45 minutes. Use a Linux
 // machine that does nothing else, with Debian's python3-numpy and python3-pandas, and with FEDACTORS_PYTHON set to the
 // Python of tests/environment.yml. With --keep, the target measures only what artifacts/performance lacks.
 using System.Text.Json.Nodes;
@@ -29,13 +29,19 @@ Task("Performance").IsDependentOn("Benchmarks").Does(() =>
 {
     if (!HasArgument("keep"))
         CleanDirectory(measurements);
-    // In the page's template, {{COMMAND | FIGURE | FORMAT}} stands for a figure of a benchmark's JSON.
+    WritePage("tests/FedActors.Benchmarks/ratios.template.txt", "tests/FedActors.Benchmarks/Ratios.md");
+    WritePage("tests/FedActors.Benchmarks/performance.template.txt", "docs/reference/benchmarks.md");
+});
+
+// In a template, {{COMMAND | FIGURE | FORMAT}} stands for a figure of a benchmark's JSON.
+void WritePage(string template, string file)
+{
     var page = System.Text.RegularExpressions.Regex.Replace(
-        System.IO.File.ReadAllText("tests/FedActors.Benchmarks/performance.template.txt"), @"\{\{(.+?) \| (\S+) \| (\S+)\}\}",
+        System.IO.File.ReadAllText(template), @"\{\{(.+?) \| (\S+) \| (\S+)\}\}",
         hole => FormatFigure(Measure(hole.Groups[1].Value), hole.Groups[2].Value, hole.Groups[3].Value));
     page = page.Replace("{{day}}", $"{DateTime.UtcNow:yyyy-MM-dd}").Replace("{{cores}}", $"{Environment.ProcessorCount}");
-    System.IO.File.WriteAllText("docs/reference/benchmarks.md", page);
-});
+    System.IO.File.WriteAllText(file, page);
+}
 
 // The formats "ms" and "µs" turn seconds into these units.
 string FormatFigure(JsonNode document, string path, string format)

@@ -76,7 +76,7 @@ public static class HubFaults
     /// ask the office to revoke your key.</remedy>
     public static readonly FaultNumber QuotaReached = new(8125, ExitCode.Refused);
 
-    /// <summary>A data officer [reviews](../govern/approval.md#check-results-before-they-leave) this job's result
+    /// <summary>A data officer [reviews](../govern/approval.md#review-results-before-researchers-see-them) this job's result
     /// before it is released. Until then its rounds are hidden from researchers, because the number of rounds can
     /// reveal a small group of patients.</summary>
     /// <remedy>Wait for the release, and use <c>job show</c> to check the job's status. If it seems stuck, contact the
