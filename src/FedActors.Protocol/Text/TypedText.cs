@@ -16,8 +16,7 @@ public static class TypedText
         using var reader = new StreamReader(file, new UTF8Encoding(true, throwOnInvalidBytes: true));
         try
         {
-            var start = new char[maxCharacters ?? 0];
-            var text = maxCharacters is null ? reader.ReadToEnd() : new string(start, 0, reader.ReadBlock(start));
+            var text = maxCharacters is { } most ? ReadStart(reader, most) : reader.ReadToEnd();
             // These are valid in UTF-8, but only UTF-16 has them.
             return text.Contains('\0', StringComparison.Ordinal) ? throw new DecoderFallbackException() : text;
         }
@@ -26,5 +25,15 @@ public static class TypedText
             throw new FaultException(
                 new Fault(InputFaults.NotUtf8, "The file is not in UTF-8.", path, "Save the file as UTF-8."));
         }
+    }
+
+    // One buffer for the longest file would cause a full garbage collection for each short one.
+    private static string ReadStart(StreamReader reader, int most)
+    {
+        var text = new StringBuilder();
+        Span<char> block = stackalloc char[1024];
+        while (text.Length < most && reader.Read(block) is > 0 and var count)
+            text.Append(block[..count]);
+        return text.ToString(0, Math.Min(text.Length, most));
     }
 }
