@@ -152,6 +152,8 @@ def _make_environment() -> dict[str, str]:
         root = os.path.dirname(os.path.realpath(dotnet))
         if os.path.isdir(os.path.join(root, "host", "fxr")):
             environment.setdefault("DOTNET_ROOT", root)
+    # This program serves many calls, so it pays to optimise its code at once.
+    environment.setdefault("DOTNET_TC_CallCountingDelayMs", "0")
     if sys.executable:
         environment["FEDACTORS_PYTHON"] = sys.executable
     return environment

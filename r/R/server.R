@@ -7,8 +7,10 @@ waiting <- new.env()
 start_server <- function(program) {
   server <- new.env()
   server$settings <- read_settings(program)
+  # This program serves many calls, so it pays to optimise its code at once.
   server$process <- processx::process$new(
-    program, c("notebook", "serve"), stdin = "|", stdout = "|", stderr = "2>&1", encoding = "UTF-8", cleanup = FALSE)
+    program, c("notebook", "serve"), stdin = "|", stdout = "|", stderr = "2>&1", encoding = "UTF-8", cleanup = FALSE,
+    env = c("current", DOTNET_TC_CallCountingDelayMs = "0"))
   server
 }
 

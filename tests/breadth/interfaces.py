@@ -33,7 +33,8 @@ frame <- read.csv(commandArgs(TRUE))
 parent <- file("stdin", "r")
 mark <- function() { cat("mark\\n"); flush(stdout()); invisible(readLines(parent, 1)) }
 mark()
-study <- fa_simulation(frame, hospital = "hospital")
+# In the default folder, R would find the results of Python.
+study <- fa_simulation(frame, hospital = "hospital", out = "out-of-r")
 for (formula in c(died ~ x0 + x1, died ~ x0 + x2)) { fa_glm(formula, family = binomial, study = study); mark() }
 """
 
