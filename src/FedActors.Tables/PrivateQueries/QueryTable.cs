@@ -164,7 +164,7 @@ public sealed class QueryTable
 
         public void Prefetch(ReadOnlyMemory<int> drawn) => network?.Prefetch(drawn);
 
-        // Without a network, a state machine for each patient would take as long as their vector.
+        // Only a network needs to be awaited. Other queries avoid the cost of an async call for each patient.
         public ValueTask WriteAsync(int patient, Memory<double> vector, CancellationToken cancellationToken)
         {
             if (network is not null)
