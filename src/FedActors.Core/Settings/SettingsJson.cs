@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -30,6 +31,8 @@ public static class SettingsJson
             Modifiers = { KeepOnlySettings, OptionalSettings.OmitDefaults },
         },
     };
+
+    private static readonly ConcurrentDictionary<Type, string[]> ChoiceWords = [];
 
     public static string Write(object settings) => JsonSerializer.Serialize(settings, Options);
 
@@ -98,8 +101,10 @@ public static class SettingsJson
     private static FaultException RefuseChoice(JsonElement name, string place) =>
         Refuse(InputFaults.UnknownKey, $"This node does not know the choice {Quote(name.GetString()!)}.", place);
 
-    private static bool IsChoice(Type choices, string word) =>
-        Enum.GetValues(choices).Cast<object>().Any(choice => ToElement(choice).GetString() == word);
+    private static bool IsChoice(Type choices, string word) => ChoiceWords.GetOrAdd(choices, ListWords).Contains(word);
+
+    private static string[] ListWords(Type choices) =>
+        [.. Enum.GetValues(choices).Cast<object>().Select(choice => ToElement(choice).GetString()!)];
 
     // An officer reads these faults. A stranger must not write sentences into them.
     private static string Quote(string word) => HospitalId.IsPlain(word) ? $"'{word}'" : "that the job specifies";

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Text.Json.Serialization;
@@ -12,17 +13,10 @@ namespace FedActors.Protocol.Settings;
 /// <param name="Meaning">The documentation of that key.</param>
 public sealed record SettingChoice(string Key, string Meaning, ImmutableArray<SettingChoice.Option> Options)
 {
-    /// <summary>The choice that a type declares, or that it is an option of; null if there is none.</summary>
-    public static SettingChoice? Find(Type type)
-    {
-        if (type.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false) is not { } declared)
-            return type.BaseType is { } parent ? Find(parent) : null;
+    private static readonly ConcurrentDictionary<Type, SettingChoice?> Known = [];
 
-        var options = type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
-            .Select(option => new Option((string)option.TypeDiscriminator!, option.DerivedType));
-        var meaning = type.GetCustomAttribute<SettingAttribute>()!.Meaning;
-        return new SettingChoice(declared.TypeDiscriminatorPropertyName!, meaning, [.. options]);
-    }
+    /// <summary>The choice that a type declares, or that it is an option of; null if there is none.</summary>
+    public static SettingChoice? Find(Type type) => Known.GetOrAdd(type, Reflect);
 
     /// <summary>Null if no option has this name.</summary>
     public Option? FindOption(string name) => Options.FirstOrDefault(option => option.Name == name);
@@ -35,6 +29,17 @@ public sealed record SettingChoice(string Key, string Meaning, ImmutableArray<Se
         from option in Options
         where SettingFields.Of(option.Type).Any(field => field.Key == key)
         select option.Name;
+
+    private static SettingChoice? Reflect(Type type)
+    {
+        if (type.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false) is not { } declared)
+            return type.BaseType is { } parent ? Find(parent) : null;
+
+        var options = type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
+            .Select(option => new Option((string)option.TypeDiscriminator!, option.DerivedType));
+        var meaning = type.GetCustomAttribute<SettingAttribute>()!.Meaning;
+        return new SettingChoice(declared.TypeDiscriminatorPropertyName!, meaning, [.. options]);
+    }
 
     public sealed record Option(string Name, Type Type)
     {

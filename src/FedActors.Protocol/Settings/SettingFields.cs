@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
 using FedActors.Protocol.Text;
@@ -10,7 +11,16 @@ namespace FedActors.Protocol.Settings;
 /// </summary>
 public static class SettingFields
 {
-    public static ImmutableArray<SettingField> Of(Type record)
+    // Reading attributes is slow, and a hospital checks the settings of all earlier jobs of a study.
+    private static readonly ConcurrentDictionary<Type, ImmutableArray<SettingField>> Known = [];
+
+    public static ImmutableArray<SettingField> Of(Type record) => Known.GetOrAdd(record, Reflect);
+
+    /// <summary>The constructor with all of the record's declared parameters.</summary>
+    public static ConstructorInfo ConstructorOf(Type record) =>
+        record.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
+
+    private static ImmutableArray<SettingField> Reflect(Type record)
     {
         var parameters = ConstructorOf(record).GetParameters();
         var ofConstructor = parameters.Select(parameter => new SettingField(
@@ -21,10 +31,6 @@ public static class SettingFields
             .Select(property => new SettingField(property, property.GetCustomAttribute<SettingAttribute>(), null));
         return [.. ofConstructor, .. others];
     }
-
-    /// <summary>The constructor with all of the record's declared parameters.</summary>
-    public static ConstructorInfo ConstructorOf(Type record) =>
-        record.GetConstructors().MaxBy(constructor => constructor.GetParameters().Length)!;
 
     private static int CountBases(Type type) => type.BaseType is { } parent ? 1 + CountBases(parent) : 0;
 }
