@@ -1,6 +1,7 @@
 """Times the commands and pages that need a hub, on a federation of three hospitals that runs on loopback.
 
 A command's time includes what the nodes spend on it. A command that changes the federation is timed once.
+"study close" and "incidents acknowledge" are left out, because they need an expired study and a failed private job.
 """
 
 from __future__ import annotations
@@ -33,14 +34,16 @@ PEOPLE = ["researcher", "operator", "auditor"]
 OFFICER = "--config bern/node.conf"
 OPERATOR = "--identity operator"
 
-DICTIONARY = "dictionary { x0 { type = number, minimum = -6, maximum = 6 }, treated.type = boolean }"
+DICTIONARY = (
+    "dictionary { x0 { type = number, minimum = -6, maximum = 6 }, treated.type = boolean, dose.type = number }"
+)
 STUDY = """study {{
   name = {name}, purpose = "Times the commands.", ends = 2099-12-31, people = [researcher]
-  hospitals = [bern, graz, lyon], dataset = ward, columns = [x0, treated], jobs = [planned.conf]
+  hospitals = [bern, graz, lyon], dataset = ward, columns = [x0, treated, dose], jobs = [planned.conf]
   explore {{ analyses = [regression], jobs = {jobs} }}
 }}"""
 JOB = """job {{
-  name = {name}, analysis = regression, family = gaussian, formula = "x0 ~ treated"
+  name = {name}, analysis = regression, family = gaussian, formula = "x0 ~ {input}"
   dataset = ward, dictionary = dictionary.conf
 }}"""
 
@@ -78,7 +81,7 @@ REPEATED = [
     "datasets list",
     "datasets show ward",
     "members list",
-    *(f"rounds {verb} --job ward.planned {OPERATOR}" for verb in ("list", "grid", "show 1", "explain")),
+    *(f"rounds {verb} --job ward.planned {OPERATOR}" for verb in ("list", "grid", "show 1", "explain", "watch")),
     f"hospitals list {OPERATOR}",
     f"hospitals show bern {OPERATOR}",
     f"cluster show {OPERATOR}",
@@ -95,6 +98,12 @@ REPEATED = [
     f"backup --out bern-AGE.backup {OFFICER}",
 ]
 PAGES = ["", "studies", "studies/ward", "studies/ward/jobs/planned", "releases", "datasets", "budget", "health"]
+REVIEWING = [
+    "job submit dosed.conf --study ward",
+    f"study release ward --job dosed {OFFICER}",
+    f"findings check ward dose --reason Correct. {OFFICER}",
+    f"findings reopen ward dose {OFFICER}",
+]
 ENDING = [
     f"datasets profile ward {OFFICER}",
     f"hospitals suspend lyon {OPERATOR}",
@@ -118,6 +127,7 @@ ENDING = [
 AFTER_STOP = [
     f"privacy new-population --reason Replaced. {OFFICER}",
     f"restore bern-{AGES[0]}.backup --replace {OFFICER}",
+    "privacy reconcile --ledger bern/patients.ledger --operator admin --reason Restored. --epsilon 0.1",
     "key passphrase",
     "privacy create --ledger new.ledger --policy bern/policy.conf",
     "privacy holdout-key --file new.key",
@@ -144,7 +154,9 @@ class Federation:
         yield from self.time_once([*FOUNDING, f"office admit {requests}", *imports])
         _append("hub/node.conf", "node.hub.management.port = off")
         for number, name in enumerate(HOSPITALS):
-            table = patients.draw(seed + number, 1_000, 4)[["x0", "treated"]]
+            table = patients.draw(seed + number, 1_000, 4)
+            # One hospital has another unit, so that its officer has a finding to check.
+            table = table[["x0", "treated"]].assign(dose=(10 + table.x1) * (1_000 if name == "bern" else 1))
             table.set_index(name + table.index.astype(str)).to_csv(f"{name}/patients.csv", index_label="patient")
             Path(f"{name}/dictionary.conf").write_text(DICTIONARY)
             dataset = "dictionary = dictionary.conf, query = \"FROM 'patients.csv'\""
@@ -197,7 +209,7 @@ class Federation:
             node.kill()
             node.wait()
 
-    # A decision fails until its study has arrived.
+    # A decision fails until its study or result has arrived.
     def _time(self, command: str, size: str) -> Row:
         words = command.split()
         variables = ["FEDACTORS_IDENTITY=researcher", "FEDACTORS_NEW_PASSPHRASE=only for this measurement"]
@@ -210,7 +222,7 @@ class Federation:
                 own = run_cold("env", *variables, PROGRAM, *words)[0]
                 break
             except RuntimeError:
-                if words[1] not in ("approve", "refuse") or time.monotonic() > deadline:
+                if words[1] not in ("approve", "refuse", "release") or time.monotonic() > deadline:
                     raise
                 time.sleep(2)
         name = " ".join(words[:1] if words[0] in ("join", "doctor", "backup", "restore") else words[:2])
@@ -234,7 +246,8 @@ def time_federation(seed: int) -> Iterator[Row]:
             _call(study, range(age - CALLS, age))
             yield Row(f"Python, {CALLS} calls of a study", f"{age} jobs", read_family().since(before))
             yield from federation.time_at(age)
-        yield from federation.time_once(ENDING)
+        _append("bern/policy.conf", "policy.release = reviewed")
+        yield from federation.time_once([*REVIEWING, *ENDING])
         federation.close()
         yield from federation.time_once(AFTER_STOP)
 
@@ -244,7 +257,8 @@ def _write_files() -> None:
     for file, name, jobs in [("ward", "ward", 400), ("amended", "ward", 500), ("other", "other", 1)]:
         Path(f"{file}.study.conf").write_text(STUDY.format(name=name, jobs=jobs))
     for name in ["planned", "waiting", *(f"{kind}-{age}" for kind in ("job", "next") for age in AGES)]:
-        Path(f"{name}.conf").write_text(JOB.format(name=name))
+        Path(f"{name}.conf").write_text(JOB.format(name=name, input="treated"))
+    Path("dosed.conf").write_text(JOB.format(name="dosed", input="dose"))
 
 
 def _call(study: fa.Study, numbers: range) -> None:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import patients
 from cases import CASES
-from costs import PROGRAM, ROOT, Cost, run_cold, run_marked
+from costs import PROGRAM, ROOT, Cost, read_family, run_cold, run_marked
 from federation import time_federation
 from runs import Row, time_r, write_job
 
@@ -58,6 +59,18 @@ def time_commands(seed: int) -> Iterator[Row]:
             yield Row(f"fedactors {name}", size, run_cold(PROGRAM, *arguments)[0], in_r)
 
 
+def time_demo(_seed: int) -> Iterator[Row]:
+    before = read_family()
+    with subprocess.Popen([PROGRAM, "demo"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as demo:
+        is_ready = any("Ctrl+C" in line for line in demo.stdout or ())
+        cost = read_family().since(before)
+        demo.terminate()
+        demo.communicate()
+    if not is_ready:
+        raise RuntimeError("The demo has not started.")
+    yield Row("fedactors demo, until it is ready", "once", cost)
+
+
 def time_networks(seed: int) -> Iterator[Row]:
     python = os.environ.setdefault("FEDACTORS_PYTHON", str(ROOT / "artifacts/torch/bin/python3"))
     script = [python, "-B", str(Path(__file__).with_name("network.py"))]
@@ -101,6 +114,7 @@ def _time_frames(language: str, seed: int, *command: str) -> Iterator[Row]:
 INTERFACES = {
     "networks": time_networks,
     "commands": time_commands,
+    "demo": time_demo,
     "federation": time_federation,
     "python": time_python,
     "r": time_r_package,
