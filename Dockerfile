@@ -1,9 +1,9 @@
 # The image of a hub or a hospital. Its context is a folder with the archive for Linux. See docs/deploy/containers.md.
-#   docker build --file Dockerfile --tag fedactors:6.0.0-preview artifacts/packages
+#   docker build --file Dockerfile --tag fedactors:6.0.0 artifacts/packages
 # BASE can be any image of Debian 12 or later, or of Ubuntu 22.04 or later.
 ARG BASE=docker.io/library/debian:12-slim
 FROM $BASE
-ARG VERSION=6.0.0-preview
+ARG VERSION=6.0.0
 ARG SYSTEM=linux-x64
 
 RUN apt-get update \

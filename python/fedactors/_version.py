@@ -1,1 +1,1 @@
-VERSION = "6.0.0-preview"
+VERSION = "6.0.0"

@@ -15,6 +15,6 @@ fa_install(from)
 \value{The program's folder, invisibly.}
 \examples{
 \dontrun{
-fa_install("fedactors-6.0.0-preview-linux-x64.tar.gz")
+fa_install("fedactors-6.0.0-linux-x64.tar.gz")
 }
 }
