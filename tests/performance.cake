@@ -1,4 +1,4 @@
-// dotnet cake --target=Performance writes the two pages of figures from one run. It takes about 45 minutes. Use a Linux
+// dotnet cake --target=Performance writes the two pages of figures from one run. It takes about an hour. Use a Linux
 // machine that does nothing else, with Debian's python3-numpy and python3-pandas, and with FEDACTORS_PYTHON set to the
 // Python of tests/environment.yml. With --keep, the target measures only what artifacts/performance lacks.
 using System.Text.Json.Nodes;
