@@ -56,7 +56,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
 
     public AnalysisState Start(AnalysisState before)
     {
-        var design = plan.Model.AsTableModel().Design;
+        var design = EstimatedFeatures.Complete(plan, before).Model.AsTableModel().Design;
         var columns = design.Matrix.Design.Columns;
         var unused = new UnusedIndicators(plan, before).ListTerms();
         var isUsed = columns.Select(column => !unused.Contains(column.Term!.Name)).ToList();
@@ -69,6 +69,7 @@ internal sealed class InputScalingStage(TrainingPlan plan) : IAnalysis
         inputs = inputs with
         {
             Gains = [.. inputs.Gains.Zip(isUsed, (gain, used) => used ? gain : 0)],
+            Origins = [.. design.Features.Select(RangeNarrowingStage.FindOrigin)],
             Widenings = hasSimilarFeatures ? 1 : LocationScale.MaxWidenings,
             // If the spreads are affordable, each pass takes only a small share of the budget.
             MaxPasses = canWiden ? MaxPasses : LocationScale.UsualPasses,

@@ -34,6 +34,9 @@ internal sealed record LocationScale(
     // A column that has gained so much may need more, because the noise or a wrong centre can hide its true spread.
     private const double LargeGain = 4;
 
+    // Only if it lies so many spreads from its origin, though. Near it, the histogram of magnitudes has found its size.
+    private const double FarSpreads = 4;
+
     // A column is widened to this share of the widest one, by at most MaxGain. Smaller gains are not worth a pass.
     private const double MinRelativeSpread = 1;
     private const double MaxGain = 30;
@@ -53,6 +56,10 @@ internal sealed record LocationScale(
     public int Passes { get; init; }
 
     public int MaxPasses { get; init; } = UsualPasses;
+
+    /// <summary>For each column that may widen, the value that stands for 0 or for the end of its range nearest to 0.
+    /// </summary>
+    public ImmutableArray<double> Origins { get; init; } = [];
 
     /// <summary>How many more sums may measure the spreads.</summary>
     public int Widenings { get; init; } = 1;
@@ -155,7 +162,7 @@ internal sealed record LocationScale(
         double[] widened = [.. spreads.Zip(factors, (spread, factor) => spread * factor)];
         return this with
         {
-            MayWiden = [.. MayWiden.Zip(factors, (mayWiden, factor) => mayRepeat && mayWiden && factor >= LargeGain)],
+            MayWiden = [.. MayWiden.Select((mayWiden, column) => mayRepeat && mayWiden && MayBeNarrower(column))],
             Widenings = Widenings - 1,
             WidensIndicators = false,
             Gains = [.. Gains.Zip(factors, (gain, factor) => gain * factor)],
@@ -164,6 +171,9 @@ internal sealed record LocationScale(
             Error = Error * Math.Sqrt(DeterministicSum.Dot(factors, factors) / UsedColumns),
             Stage = LocationStage.Mean,
         };
+
+        bool MayBeNarrower(int column) => factors[column] >= LargeGain
+            && Math.Abs(Centre[column] - Origins[column]) * Gains[column] / Bound > FarSpreads * spreads[column];
     }
 
     // An indicator counts as balanced, because widening a rare one would only make its few patients' rows long.

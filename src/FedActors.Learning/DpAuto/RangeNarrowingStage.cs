@@ -56,6 +56,9 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
     /// <summary>The range of a numeric target, in the units that its declared range gives it.</summary>
     public static ScaledRange ReadTargetRange(AnalysisState state) => state.Find<ScaledRange>() ?? ScaledRange.Whole;
 
+    /// <summary>The scaled value of 0, or of the end of the range that is nearest to 0.</summary>
+    public static double FindOrigin(Feature feature) => Math.Clamp(feature.Apply(0), -End, End);
+
     public Step? NextStep(AnalysisState state)
     {
         if (Count == 0 || state.Sums > 0 && state.Find<UnclearCounts>()?.Sums != state.Sums)
@@ -85,8 +88,6 @@ internal sealed class RangeNarrowingStage(TrainingPlan plan) : IAnalysis
     }
 
     public JobResult Finish(AnalysisState state, JobResult result) => result;
-
-    private static double FindOrigin(Feature feature) => Math.Clamp(feature.Apply(0), -End, End);
 
     // The far end of the range lies at the histogram's largest size.
     private static double FindUnit(Feature feature) =>
