@@ -45,7 +45,7 @@ internal sealed class HeadFit(ModelPlan head)
     // weight. The losses are noisy themselves, so they count half.
     private const double RecalibrationPrior = 0.1, Temperature = 2;
 
-    // Times the number of features. Independent features then move a score by a deviation of 1.4, 2.8 or 5.7.
+    // Times the number of features that vary. Independent ones then move a score by a deviation of 1.4, 2.8 or 5.7.
     private static readonly double[] HeadPenalties = [0.5, 0.125, 0.03125];
 
     // A model without a start needs more shrinkage at a small hospital, and less at a large one.
@@ -94,6 +94,8 @@ internal sealed class HeadFit(ModelPlan head)
         var design = axes.Rows;
         var origin = start is null ? null : axes.Rotate(Scale(start, scales));
 
+        var features = Math.Max(1, Enumerable.Range(0, rows.Features).Count(column => Varies(rows, column)));
+        penalties = Array.ConvertAll(penalties, penalty => penalty * features);
         var candidates = FitCandidates(design, origin, penalties);
         var losses = new double[candidates.Count];
         foreach (var fold in Folds.Split(design.Outcomes, patients))
@@ -125,7 +127,7 @@ internal sealed class HeadFit(ModelPlan head)
         var guess = origin;
         foreach (var penalty in penalties)
         {
-            candidates.Add(Fit(design, origin, guess, penalty * head.Features.Length));
+            candidates.Add(Fit(design, origin, guess, penalty));
             // Each fit continues from the last. Least squares may fit perfectly, which the minimiser would refuse.
             if (head.Outcome != OutcomeKind.Real)
                 guess = candidates[^1];
@@ -229,6 +231,9 @@ internal sealed class HeadFit(ModelPlan head)
         }
         return scales;
     }
+
+    private static bool Varies(PatientTable rows, int column) =>
+        Enumerable.Range(0, rows.Rows).Any(row => rows.Row(row)[column] != rows.Row(0)[column]);
 
     private static double ComputeVariance(double[] values)
     {

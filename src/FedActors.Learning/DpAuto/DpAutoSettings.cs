@@ -54,10 +54,11 @@ internal sealed record DpAutoSettings() : TrainingAlgorithm(Rounds: 100)
         var model = plan.Model;
         // With this strong penalty, the predictions of L-BFGS settle long before the last digits of its weights.
         var isWide = model.Layout.Length > Derivatives.MaxForHessian;
+        var features = model.CountRequestedFeatures();
         if (!ModelTraits.Of(model.Kind).HasHessian)
-            return new Baseline(new FedAvgSettings().WithModelDefaults(model), plan.Evaluation, isWide);
+            return new Baseline(new FedAvgSettings().WithModelDefaults(model, features), plan.Evaluation, isWide);
         // dp-auto has no penalty to share. This prior gives the linear predictor a standard deviation of 2.
-        var fit = NewtonSettings.ForBaseline(penalty: model.Features.Length / 4.0);
+        var fit = NewtonSettings.ForBaseline(penalty: features / 4.0);
         return new Baseline(isWide ? fit with { Rounds = RoundsOfWideBaseline } : fit, plan.Evaluation, isWide);
     }
 

@@ -70,7 +70,7 @@ public abstract record LocalSgdSettings() : TrainingAlgorithm(Rounds: 60)
     {
         // Skewed values lie at one end of their range. They need shorter steps than values around their mean.
         var design = plan.Model.Design;
-        var terms = plan.Model.Features.Length - design.Marked.Length;
+        var terms = plan.Model.CountRequestedFeatures();
         var squaredLength = Math.Max(terms, 1 + DataIndependentDefaults.GetMaxSquaredNorm(design));
         plan = plan with { Algorithm = WithModelDefaults(plan.Model, squaredLength) };
         if (!plan.Privacy.DerivesClip)

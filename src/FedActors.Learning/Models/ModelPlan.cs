@@ -110,6 +110,10 @@ public sealed record ModelPlan(ModelKind Kind, ImmutableArray<string> Features)
     /// <summary>Whether the node computes the model in its own process.</summary>
     public bool IsBuiltIn => !IsScript && !IsNetwork;
 
+    /// <summary>The number of a built-in model's features without its missing-value indicators. A private model has one
+    /// for every input, and most of them are always 0.</summary>
+    public int CountRequestedFeatures() => Features.Length - Design.Marked.Length;
+
     /// <summary>Whether the model is trained as a regression, whose logits or predictions are linear in its inputs.
     /// </summary>
     public bool IsLinear => IsProbe || IsBuiltIn && Kind != ModelKind.Mlp;

@@ -57,6 +57,23 @@ public sealed class LocalRegressionTests
     }
 
     [Test]
+    public void Indicators_that_no_patient_has_do_not_change_the_local_model()
+    {
+        var rows = Draw(60, features: 4, distinctRows: 60);
+        var padded = Enumerable.Range(0, 60).SelectMany(row => rows.Row(row).ToArray().Concat(new double[4]));
+        var marked = new PatientTable([.. rows.FeatureNames, "a", "b", "c", "d"], [.. padded], rows.Outcomes);
+
+        Assert.That(PredictLocally(marked), Is.EqualTo(PredictLocally(rows)).Within(1e-3));
+
+        static double[] PredictLocally(PatientTable table)
+        {
+            var plan = new ModelPlan(ModelKind.LogisticRegression, table.FeatureNames);
+            var regression = new LocalRegression(plan, table, [.. Enumerable.Range(0, table.Rows)]);
+            return regression.Predict(regression.LocalWeights, table).Values.ToArray();
+        }
+    }
+
+    [Test]
     public void Two_patients_with_different_outcomes_suffice_for_a_local_model()
     {
         var rows = new PatientTable(["x"], [1, 3], [0, 1]);
