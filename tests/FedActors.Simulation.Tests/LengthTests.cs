@@ -135,7 +135,7 @@ public sealed class LengthTests
                 history.Update(new SealedSum(offer, [.. names], SealedVector.Of(shape.WordBits, 0, words)), words)!;
         }
 
-        var outcome = history.CreateOutcome(all);
+        var outcome = history.GetOutcome(all);
         Assert.That(outcome.Fault, Is.Null);
         var room = OutcomePadding.Measure(history, length: 0);
         Assert.That(outcome.ToBytes(), Has.Length.LessThan(room));

@@ -267,6 +267,8 @@ public sealed record FixedPointEncoding : UpdateEncoding
 
     private long[] ReadWords(ReadOnlySpan<byte> sum, int start, int end)
     {
+        if (RingBits == 64)
+            return MemoryMarshal.Cast<byte, long>(sum)[start..end].ToArray();
         var words = new long[end - start];
         for (var i = 0; i < words.Length; i++)
             words[i] = ReadWord(sum, start + i);
@@ -288,7 +290,9 @@ public sealed record FixedPointEncoding : UpdateEncoding
 
     private void WriteWords(Span<byte> residues, int start, ReadOnlySpan<long> words)
     {
-        for (var i = 0; i < words.Length; i++)
+        if (RingBits == 64)
+            words.CopyTo(MemoryMarshal.Cast<byte, long>(residues)[start..]);
+        for (var i = 0; RingBits == 32 && i < words.Length; i++)
             WriteWord(residues, start + i, words[i]);
     }
 }

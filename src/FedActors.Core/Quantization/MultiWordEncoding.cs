@@ -5,6 +5,7 @@
 //  Error:    none from 2^-68 on. A smaller number is rounded to a multiple of 2^-120. Read rounds to a double.
 
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace FedActors.Core.Quantization;
 
@@ -44,6 +45,7 @@ public static class MultiWordEncoding
 
     /// <summary>Writes the numbers. If one is too large or not finite, the answer says only this.</summary>
     /// <param name="answer">All zeros, or the sum of other answers. It is increased.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void Write(double[] numbers, Span<double> answer)
     {
         if (!Array.TrueForAll(numbers, number => Math.Abs(number) <= MaxMagnitude))

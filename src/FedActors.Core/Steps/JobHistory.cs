@@ -15,9 +15,12 @@ namespace FedActors.Core.Steps;
 /// </summary>
 public sealed class JobHistory
 {
+    private readonly Lock _outcomeGate = new();
+
     // Caches for the last round. All hospitals of a simulation share one history, and make the same calls.
     private RoundTask? _cachedRound;
     private DescribedRound? _cachedShape;
+    private KnownOutcome? _cachedOutcome;
 
     private JobHistory(
         AnalysisRun run, AnalysisState state, ImmutableList<RoundRecord> rounds, Digest link, Fault? end = null)
@@ -189,18 +192,13 @@ public sealed class JobHistory
 
     /// <summary>What the job publishes if it ends here. Before its last round, this is its newest model.</summary>
     /// <param name="members">The hospitals of the job's study.</param>
-    public JobOutcome CreateOutcome(ImmutableArray<HospitalId> members)
+    public JobOutcome GetOutcome(ImmutableArray<HospitalId> members)
     {
-        if (NextStep is not null || EndingFault is not null)
-            return CreateEarlyOutcome(EndingFault);
-        try
+        lock (_outcomeGate)
         {
-            var result = Run.Finish(State, Rounds, members);
-            return new JobOutcome(result.ToBytes(), Fault: null, result.Parameters, [.. Rounds]) { IsFinal = true };
-        }
-        catch (FaultException e)
-        {
-            return CreateEarlyOutcome(e.Faults[0]);
+            if (_cachedOutcome?.Members.SequenceEqual(members) != true)
+                _cachedOutcome = new KnownOutcome(members, CreateOutcome(members));
+            return _cachedOutcome.Outcome;
         }
     }
 
@@ -217,6 +215,21 @@ public sealed class JobHistory
         catch (FaultException e)
         {
             return (unchanged, e.Faults[0] with { What = $"Aggregation {NextRound}: {e.Faults[0].What}" });
+        }
+    }
+
+    private JobOutcome CreateOutcome(ImmutableArray<HospitalId> members)
+    {
+        if (NextStep is not null || EndingFault is not null)
+            return CreateEarlyOutcome(EndingFault);
+        try
+        {
+            var result = Run.Finish(State, Rounds, members);
+            return new JobOutcome(result.ToBytes(), Fault: null, result.Parameters, [.. Rounds]) { IsFinal = true };
+        }
+        catch (FaultException e)
+        {
+            return CreateEarlyOutcome(e.Faults[0]);
         }
     }
 
@@ -239,6 +252,8 @@ public sealed class JobHistory
     }
 
     private sealed record DescribedRound(RoundTask Round, SumShape Shape);
+
+    private sealed record KnownOutcome(ImmutableArray<HospitalId> Members, JobOutcome Outcome);
 
     private sealed record Stored(Digest Run, Digest State, Digest Link, ImmutableArray<RoundRecord> Rounds)
     {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FedActors.Core.Noise;
 using FedActors.Core.Quantization;
@@ -75,7 +76,7 @@ public sealed record SumStep : Step
     internal ImmutableArray<double> ReadTotals(DecodedSum sum)
     {
         if (Noise is null)
-            return [.. sum.Counts.Select(count => (double)count)];
+            return ImmutableArray.CreateRange(sum.Counts, count => (double)count);
 
         // A noisy sum arrives as a mean over the public numbers of patients, in units of the clip.
         var unit = sum.TotalWeight * Noise.Privacy.Clip / Noise.Privacy.SamplingRate;
@@ -108,6 +109,7 @@ public sealed record SumStep : Step
     private double[] WithholdAll() => [.. Enumerable.Repeat(MultiWordEncoding.Withheld, Question.Length)];
 
     // Overwrites the answer, which can have a million numbers.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Encode(StepInput input, double[] answer, bool hasFailed, Span<byte> encoded)
     {
         var counts = MemoryMarshal.Cast<double, long>(answer.AsSpan());
@@ -132,6 +134,7 @@ public sealed record SumStep : Step
         return new StepOutcome { PatientFailure = release.FirstFailure };
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static long ToWhole(double number)
     {
         if (number == MultiWordEncoding.Withheld)

@@ -42,14 +42,15 @@ internal static class QueryFiles
         var files = query.References.SelectMany(reference => reference.Paths).Distinct().ToList();
         var bytes = files.Sum(file => new FileInfo(file).Length);
         var threads = Math.Clamp(bytes / BytesPerThread, 1, Environment.ProcessorCount);
-        // With a small buffer for the result, only one thread reads a CSV file. But the database does not count long
-        // texts towards the buffer's size. So the buffer gets only a small part of the memory.
+        // Several threads read a CSV file only if the result has a large buffer, whereas one thread is faster with a
+        // small one. The database does not count long texts towards its size, so it gets a small part of the memory.
+        var bufferMegabytes = threads == 1 ? 1 : Math.Clamp(source.MemoryMegabytes / 32, 1, 128);
         SqlStatements.Run(connection, $"""
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false;
             SET allow_persistent_secrets = false; SET memory_limit = '{source.MemoryMegabytes}MB';
             SET threads = {threads};
             SET temp_directory = ''; SET allowed_paths = [{string.Join(", ", files.Select(Sql.Text))}];
-            SET streaming_buffer_size = '{Math.Clamp(source.MemoryMegabytes / 32, 1, 128)}MB';
+            SET streaming_buffer_size = '{bufferMegabytes}MB';
             SET Calendar = 'gregorian'; SET enable_external_access = false; SET lock_configuration = true
             """);
     }

@@ -234,16 +234,9 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         var before = History!;
         var id = new RoundId(context.JobName, before.NextRound, sum.Offer.Id.Attempt);
         var isWellFormed = false;
-        JobHistory? next = null;
-        if (sum.Offer.Id == id && FindShape(sum.Offer) is { } shape
-            && protection.Open(sum, shape, context, out isWellFormed) is { } words)
-        {
-            next = context.Site.SharedHistory is { } shared
-                ? shared.Update(before, sum, () => before.Update(sum, words))
-                : before.Update(sum, words, buffers);
-            buffers.ReturnIfRented(words);
-        }
-
+        var next = context.Site.SharedHistory is { } shared
+            ? shared.Update(before, sum, () => Apply(modelBuffers: null))
+            : Apply(buffers);
         if (next is null && IsUpdated(context))
             throw new RoundRefusedException(DropReason.CannotCatchUp, StudyFaults.JobInterrupted,
                 "This hospital's version of FedActors computes the job differently, so it cannot derive its model.");
@@ -253,6 +246,16 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
             RecordLedgerHeads(sum);
         if (sum.Vector.Words.IsLarge && context.Site.SharedHistory is null)
             _unstoredBytes += sum.Vector.Words.Length;
+
+        JobHistory? Apply(JobBuffers? modelBuffers)
+        {
+            if (sum.Offer.Id != id || FindShape(sum.Offer) is not { } shape
+                || protection.Open(sum, shape, context, out isWellFormed) is not { } words)
+                return null;
+            var updated = before.Update(sum, words, modelBuffers);
+            buffers.ReturnIfRented(words);
+            return updated;
+        }
     }
 
     // Only the newest heads matter.

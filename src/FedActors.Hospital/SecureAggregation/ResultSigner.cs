@@ -31,7 +31,7 @@ internal static class ResultSigner
     public static ResultProtocol.ResultProposed Propose(
         RoundId id, JobHistory history, SecretKey jobKey, AggregationContext context)
     {
-        var local = history.CreateOutcome(context.StudyHospitals);
+        var local = history.GetOutcome(context.StudyHospitals);
         // Prefer an equivalent outcome that was already signed. Floating-point results can differ in the last bits
         // between platforms, and hospitals that have signed accept no other bytes.
         if (StoredResult.Read(context.JobName, context) is { } stored && JobOutcome.Parse(stored.Outcome) is { } signed
@@ -51,7 +51,7 @@ internal static class ResultSigner
         ResultProtocol.ResultOffered offered, JobHistory history, SecretKey jobKey, AggregationContext context)
     {
         using var key = offered.Result.Unwrap(jobKey, history.Link) ?? throw CreateBadResultException();
-        var local = history.CreateOutcome(context.StudyHospitals).ToBytes();
+        var local = history.GetOutcome(context.StudyHospitals).ToBytes();
         var length = Cipher.GetPaddedLength(OutcomePadding.Measure(history, local.Length));
         return offered.Result.Content.Length == length
             ? new ExpectedFile(offered, length)
@@ -71,7 +71,7 @@ internal static class ResultSigner
 
         var claim = proposed.Claim(context.Authorization.Study, context.SignedJob);
         var signed = FindSigned(claim, context);
-        var difference = history.CreateOutcome(context.StudyHospitals).FindDifference(proposed);
+        var difference = history.GetOutcome(context.StudyHospitals).FindDifference(proposed);
         var name = offered.Result.ComputeHash();
         var stored = new StoredResult(context.SignedJob.Hash, bytes, [])
         {

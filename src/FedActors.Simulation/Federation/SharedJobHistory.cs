@@ -4,7 +4,8 @@ using FedActors.Protocol.SecureSum;
 
 namespace FedActors.Simulation.Federation;
 
-/// <summary>The one history of all simulated hospitals. The first hospital that gets a sum folds it for all.</summary>
+/// <summary>The one history of all simulated hospitals. The first hospital that gets a sum opens and folds it for all.
+/// </summary>
 /// <param name="job">The job's full name.</param>
 /// <param name="tell">Receives each longer history, in their order.</param>
 internal sealed class SharedJobHistory(string job, IJobStore store, Action<JobHistory> tell) : IJobHistoryCache

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using FedActors.Core.Numerics;
 
 //  Histograms of the numbers of all hospitals
@@ -46,6 +47,7 @@ public sealed record Histogram(ImmutableArray<double> Edges)
         return new Histogram([.. edges.Concat(tail).Concat(BinsOf(wholes)).Distinct().Order()]);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public double[] Count(double[] values)
     {
         var counts = new double[Length];

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FedActors.Core.Quantization;
 using FedActors.Protocol.Faults;
 using FedActors.Tables.Faults;
@@ -20,6 +21,7 @@ public static class MomentSums
         MultiWordEncoding.Write([sum.High, sum.Low, squares.High, squares.Low], into);
 
     /// <summary>Of the distances from a centre.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static double[] Sum(double[] values, double centre)
     {
         DoubleDoubleSum sum = default, squares = default;

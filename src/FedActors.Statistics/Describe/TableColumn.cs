@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FedActors.Core.Numerics;
 using FedActors.Protocol.Studies;
 using FedActors.Tables.Groups;
 using FedActors.Tables.Patients;
@@ -27,12 +28,13 @@ public sealed record TableColumn(DeclaredColumn Input)
     public double[] CountLevels(PatientRecords records)
     {
         var counter = new PatientCounter(1 + Levels.Length);
-        foreach (var (i, level) in ListLevels(records).Index())
+        var levels = ListLevels(records);
+        for (var i = 0; i < levels.Length; i++)
         {
-            if (level < 0)
+            if (levels[i] < 0)
                 continue;
             counter.Add(0, records.Patients[i]);
-            counter.Add(1 + level, records.Patients[i]);
+            counter.Add(1 + levels[i], records.Patients[i]);
         }
         return counter.Counts;
     }
@@ -49,7 +51,7 @@ public sealed record TableColumn(DeclaredColumn Input)
     {
         var values = ValueReader.ReadNumbers(records.Table.Find(Input.Name)!).Read(records);
         if (!records.HasSeveralRows)
-            return Array.FindAll(values, double.IsFinite);
+            return KnownValues.Of(values);
         var known = records.Patients.Zip(values).Where(record => double.IsFinite(record.Second));
         return [.. known.GroupBy(record => record.First, record => record.Second, (_, own) => FindMean([.. own]))];
     }

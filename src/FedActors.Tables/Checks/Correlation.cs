@@ -29,26 +29,33 @@ public readonly record struct Correlation(double Patients, double Weighted)
     /// <param name="patients">The patients of all the rows.</param>
     public static Correlation Measure(double[] x, double[] y, int patients)
     {
-        int[] rows = [.. Enumerable.Range(0, x.Length).Where(row => !double.IsNaN(x[row] + y[row]))];
-        patients = Math.Min(patients, rows.Length);
-        if (patients < EnoughPatients)
+        var rows = 0;
+        double[] knownX = new double[x.Length], knownY = new double[x.Length];
+        for (var row = 0; row < x.Length; row++)
+        {
+            (knownX[rows], knownY[rows]) = (x[row], y[row]);
+            rows += double.IsNaN(x[row] + y[row]) ? 0 : 1;
+        }
+        Array.Resize(ref knownX, rows);
+        Array.Resize(ref knownY, rows);
+        patients = Math.Min(patients, rows);
+        if (patients < EnoughPatients || Standardise(knownX) is not { } first || Standardise(knownY) is not { } second)
             return default;
-        var first = Standardise(Array.ConvertAll(rows, row => x[row]));
-        var second = Standardise(Array.ConvertAll(rows, row => y[row]));
-        if (first is null || second is null)
-            return default;
-        return new Correlation(patients, patients * DeterministicSum.Dot(first, second) / rows.Length);
+        return new Correlation(patients, patients * DeterministicSum.Dot(first, second) / rows);
     }
 
     /// <summary>The values in deviations from their mean; 0 for a missing one. Null if they do not vary.</summary>
     public static double[]? Standardise(double[] values)
     {
-        var known = Array.FindAll(values, value => !double.IsNaN(value));
+        var known = KnownValues.Of(values);
         if (known.Length == 0 || known.AsSpan().IndexOfAnyExcept(known[0]) < 0)
             return null;
-        var mean = known.Average();
-        var deviation = Math.Sqrt(known.Average(value => (value - mean) * (value - mean)));
-        return deviation > 0 ? Array.ConvertAll(values, x => double.IsNaN(x) ? 0 : (x - mean) / deviation) : null;
+        var mean = KnownValues.AddPowers(known).Sum / known.Length;
+        var deviation = Math.Sqrt(KnownValues.AddPowers(known, mean).Squares / known.Length);
+        var scores = new double[values.Length];
+        for (var row = 0; row < scores.Length; row++)
+            scores[row] = double.IsFinite(values[row]) ? (values[row] - mean) / deviation : 0;
+        return deviation > 0 ? scores : null;
     }
 
     public double[] ToNumbers() => [Patients, Weighted];

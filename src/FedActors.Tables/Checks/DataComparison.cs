@@ -94,8 +94,7 @@ internal sealed class DataComparison
         List<LocalColumn> columns =
             [.. _columns.Select((checkedColumn, k) => checkedColumn.Inspect(data.Used, measured.Profiles[k]))];
         double[] otherHospitals = [.. moments.Zip(measured.Numbers, (all, local) => all - local)];
-        var findings =
-            Compare(data, columns, measured.Numbers[RelationsOffset..TimesOffset], otherHospitals, patients.IsChecked);
+        var findings = Compare(data, columns, measured.Numbers, otherHospitals, patients.IsChecked);
         var imageFindings =
             CheckImages(patients, measured.Numbers[ImagesOffset..], otherHospitals[ImagesOffset..], significance);
         var flags = new double[FlagsLength];
@@ -192,18 +191,16 @@ internal sealed class DataComparison
     }
 
     private Findings Compare(
-        LocalData data, List<LocalColumn> columns, double[] localRelations, double[] otherHospitals,
+        LocalData data, List<LocalColumn> columns, double[] local, double[] otherHospitals,
         Func<LocalFinding, bool> isChecked)
     {
         var relations = otherHospitals[RelationsOffset..TimesOffset];
-        var times = otherHospitals[TimesOffset..ImagesOffset];
-        var columnFindings =
-            CompareColumns(
-                data, columns, otherHospitals, _times?.CreateFollowUpExplanation(data, times) ?? ((_, _) => false));
+        var isExplained = _times?.CreateFollowUpExplanation(data, ReadTimes(local), ReadTimes(otherHospitals));
+        var columnFindings = CompareColumns(data, columns, otherHospitals, isExplained ?? ((_, _) => false));
         // A doubtful column takes no part in the check of the outcome. One that an officer has checked does.
         var doubtful = columnFindings.Where(pair => !isChecked(pair.Value.DescribeColumn(pair.Key, Outcome)))
             .ToDictionary();
-        var outcomeFinding = _times?.Compare(data, times, doubtful)
+        var outcomeFinding = _times?.Compare(data, ReadTimes(local), ReadTimes(otherHospitals), doubtful)
             ?? _relations.CompareOutcome(data, relations, doubtful.Keys.ToHashSet());
         // A finding about the outcome already explains unusual proportions in the outcome's columns.
         foreach (var column in OutcomeColumns.Where(_ => outcomeFinding is not null))
@@ -212,10 +209,13 @@ internal sealed class DataComparison
             if (kind == DataDiscrepancy.Mirrored || kind == DataDiscrepancy.Shares)
                 columnFindings.Remove(column);
         }
+        var localRelations = local[RelationsOffset..TimesOffset];
         foreach (var (column, finding) in _relations.CompareColumns(localRelations, relations, data.Significance))
             columnFindings.TryAdd(column, finding);
         return new Findings(columnFindings, outcomeFinding);
     }
+
+    private FollowUp ReadTimes(double[] moments) => FollowUp.Read(moments[TimesOffset..ImagesOffset]);
 
     private Dictionary<string, DataFinding> CompareColumns(
         LocalData data, List<LocalColumn> columns, double[] otherHospitals,

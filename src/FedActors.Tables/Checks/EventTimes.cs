@@ -68,15 +68,15 @@ internal sealed class EventTimes
     public double[] Sum(PatientRecords used) => FollowUp.FromPatients(ListPatients(used), _endings).ToNumbers();
 
     /// <summary>Null unless this hospital's events seem to be its censored times, or another cause.</summary>
-    /// <param name="otherTotals">The total of <see cref="Sum"/>, without this hospital's part.</param>
+    /// <param name="local">This hospital's <see cref="Sum"/>.</param>
+    /// <param name="others">The total of <see cref="Sum"/>, without this hospital's part.</param>
     /// <param name="findings">Those of the hospital's columns.</param>
-    public DataFinding? Compare(LocalData data, double[] otherTotals, IReadOnlyDictionary<string, DataFinding> findings)
+    public DataFinding? Compare(
+        LocalData data, FollowUp local, FollowUp others, IReadOnlyDictionary<string, DataFinding> findings)
     {
         // With another unit of time, the others' hazard predicts nothing here.
         if (ListTimeColumns().Any(column => findings.GetValueOrDefault(column)?.Kind == DataDiscrepancy.Far))
             return null;
-        var local = FollowUp.FromPatients(ListPatients(data.Used), _endings);
-        var others = FollowUp.Read(otherTotals);
         foreach (var cause in ListCauses(others))
         {
             var early = local.CountEarly(others, cause, ending: cause);
@@ -98,12 +98,9 @@ internal sealed class EventTimes
     }
 
     /// <summary>Gives a test of whether this hospital's follow-up explains a finding in a column.</summary>
-    /// <inheritdoc cref="Compare" path="/param[@name='ofOthers']"/>
-    public Func<string, DataDiscrepancy, bool> CreateFollowUpExplanation(LocalData data, double[] otherTotals)
+    public Func<string, DataDiscrepancy, bool> CreateFollowUpExplanation(
+        LocalData data, FollowUp local, FollowUp others)
     {
-        var patients = ListPatients(data.Used);
-        var local = FollowUp.FromPatients(patients, _endings);
-        var others = FollowUp.Read(otherTotals);
         var causes = ListCauses(others);
         var hasSameHazard = causes.Count > 0
             && !causes.Exists(cause => IsLargeMismatch(local.CountEarly(others, cause, cause)));
@@ -114,7 +111,7 @@ internal sealed class EventTimes
         return (column, kind) =>
         {
             if (kind == DataDiscrepancy.Heap && ListTimeColumns().Contains(column))
-                return HasAdministrativeCensoring(patients);
+                return HasAdministrativeCensoring(ListPatients(data.Used));
             if (!hasSameHazard || kind == DataDiscrepancy.Empty || kind == DataDiscrepancy.Outliers)
                 return false;
             if (!ListTimeColumns().Contains(column))

@@ -1,3 +1,5 @@
+using FedActors.Core.Numerics;
+
 namespace FedActors.Tables.Checks;
 
 /// <summary>The sums that give the mean and the deviation of some numbers.</summary>
@@ -15,11 +17,8 @@ internal sealed record PowerSums(double Patients, double Rows, double Sum, doubl
         Math.Max(Math.Sqrt(Math.Max(0, Squares / Math.Max(1, Rows) - Mean * Mean)), Rounding * Math.Abs(Mean));
 
     /// <param name="values">One for each row of the sample. NaN does not count.</param>
-    public static PowerSums Add(PatientSample sample, double[] values)
-    {
-        var known = Array.FindAll(values, value => !double.IsNaN(value));
-        return new PowerSums(sample.CountPatients(values), known.Length, known.Sum(), known.Sum(x => x * x));
-    }
+    public static PowerSums Add(PatientSample sample, double[] values) =>
+        Add(KnownValues.Of(values)) with { Patients = sample.CountPatients(values) };
 
     /// <summary>Gives each patient the same weight, however many rows they have.</summary>
     /// <param name="values">One for each row of the sample. NaN does not count.</param>
@@ -33,8 +32,11 @@ internal sealed record PowerSums(double Patients, double Rows, double Sum, doubl
     }
 
     /// <param name="values">One for each patient.</param>
-    public static PowerSums Add(double[] values) =>
-        new(values.Length, values.Length, values.Sum(), values.Sum(x => x * x));
+    public static PowerSums Add(double[] values)
+    {
+        var (sum, squares) = KnownValues.AddPowers(values);
+        return new PowerSums(values.Length, values.Length, sum, squares);
+    }
 
     public static PowerSums Read(ReadOnlySpan<double> numbers) => new(numbers[0], numbers[1], numbers[2], numbers[3]);
 

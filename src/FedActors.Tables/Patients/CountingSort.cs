@@ -12,7 +12,7 @@ namespace FedActors.Tables.Patients;
 /// <summary>Sorts in linear time.</summary>
 public static class CountingSort
 {
-    private const int DigitBits = 11;
+    private const int DigitBits = 11, DigitMask = (1 << DigitBits) - 1;
 
     /// <summary>The places of the entries, by group. The entries of one group keep their order.</summary>
     /// <param name="groupOf">The group of each entry: at least 0, and less than <paramref name="groups"/>.</param>
@@ -43,17 +43,20 @@ public static class CountingSort
             keys[i] = unchecked((ulong)(bits ^ (bits >> 63 | long.MinValue)));
             order[i] = i;
         }
-        var digits = new int[keys.Length];
+        var sorted = new int[keys.Length];
+        Span<int> next = stackalloc int[DigitMask + 1];
         for (var shift = 0; shift < 64 && keys.Length > 1; shift += DigitBits)
         {
-            for (var i = 0; i < digits.Length; i++)
-                digits[i] = (int)(keys[order[i]] >> shift & (1 << DigitBits) - 1);
-            if (!digits.AsSpan().ContainsAnyExcept(digits[0]))
+            next.Clear();
+            foreach (var key in keys)
+                next[(int)(key >> shift & DigitMask)]++;
+            if (next.Contains(keys.Length))
                 continue;
-            var places = OrderOf(digits, groups: 1 << DigitBits);
-            for (var i = 0; i < places.Length; i++)
-                places[i] = order[places[i]];
-            order = places;
+            for (int digit = 0, start = 0; digit < next.Length; digit++)
+                (next[digit], start) = (start, start + next[digit]);
+            foreach (var place in order)
+                sorted[next[(int)(keys[place] >> shift & DigitMask)]++] = place;
+            (order, sorted) = (sorted, order);
         }
         return order;
     }
@@ -63,6 +66,7 @@ public static class CountingSort
         OrderOf(Array.ConvertAll(numbers.ToArray(), number => -number));
 
     /// <summary>The numbers that are not NaN, from the smallest one on.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static List<double> SortKnown(ReadOnlySpan<double> numbers)
     {
         var sorted = new List<double>(numbers.Length);
