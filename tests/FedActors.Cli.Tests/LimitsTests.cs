@@ -56,6 +56,9 @@ public sealed class LimitsTests : IDisposable
         Case("interaction", Fit($"({Sum(20)})^20"), "FA-1070", "5 variables"),
         Case("groups", Fit($"({Sum(20)})^5"), "FA-4100", "60,000 groups"),
         Case("coefficients", Fit($"({Sum(20)})^3"), "FA-1070", "500 coefficients"),
+        Case("coefficients of a category", $"{Fit("x0 + code")}, dictionary {{ died.type = boolean, x0.type = number, "
+            + $"code {{ type = category, values = [{Repeat(600, k => $"c{k}", ",")}] }} }}", "FA-1070",
+            "500 coefficients", wording: "'code' has the most, with 599 columns"),
         Case("cells", $"analysis = describe, inputs = [code], by = died, dictionary {{ died.type = boolean, code {{ "
             + $"type = category, values = [{Repeat(4000, k => $"c{k}", ",")}] }} }}", "FA-4100", "10,000 cells",
             wording: "at most 10,000"),

@@ -123,8 +123,8 @@ public sealed class Rehearsal : IAsyncDisposable
         {
             using var hub = await StartHubAsync(cancellationToken);
             await StartHospitalsAsync(hub, cancellationToken);
+            await ProposeAsync(hub, cancellationToken);
             var researcher = new Researcher(hub, _progress);
-            await ProposeAsync(hub, researcher, cancellationToken);
             await Task.WhenAll(Sites.Except([site]).Select(other => ApproveAsync(other, cancellationToken)));
             await RetryWhileHubIsOfflineAsync(() => SubmitJobsAsync(researcher, cancellationToken), cancellationToken);
         }
@@ -198,8 +198,8 @@ public sealed class Rehearsal : IAsyncDisposable
         var began = _progress.Clock.GetTimestamp();
         using var hub = await StartHubAsync(cancellationToken);
         await StartHospitalsAsync(hub, cancellationToken);
+        await ProposeAsync(hub, cancellationToken);
         var researcher = new Researcher(hub, _progress);
-        await ProposeAsync(hub, researcher, cancellationToken);
         foreach (var site in Sites)
             await ApproveAsync(site, cancellationToken);
 
@@ -314,13 +314,17 @@ public sealed class Rehearsal : IAsyncDisposable
         }
     }
 
-    private async Task ProposeAsync(HubEndpoint hub, Researcher researcher, CancellationToken cancellationToken)
+    private async Task ProposeAsync(HubEndpoint hub, CancellationToken cancellationToken)
     {
         var file = _federation.PathOf(Hub, "study.conf");
         foreach (var job in _study.Jobs)
             await File.WriteAllTextAsync(LocateJobFile(job), job.Text, cancellationToken);
         await File.WriteAllTextAsync(file, _study.Write(_progress.Clock.GetUtcNow()), cancellationToken);
-        var proposal = researcher.SignStudy(file);
+        // The study around a single job also lets the user explore, so its access level is not that of the job.
+        var progress = _study.IsFromFile ? _progress : new ProgressLog(_ => { }, _progress.Clock);
+        var proposal = new Researcher(hub, progress).SignStudy(file);
+        if (!_study.IsFromFile && _study.Setup.Opened.DescribeDefaultAccess() is { } access)
+            _progress.Note(access);
         await RetryWhileHubIsOfflineAsync(
             () => OperatorClient.AskAsync<StudyDetails>(hub, proposal, cancellationToken), cancellationToken);
     }

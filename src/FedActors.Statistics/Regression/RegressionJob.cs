@@ -53,8 +53,7 @@ internal sealed class RegressionJob
         SelectRows();
         imputation?.AddTo(Selection);
         if (Models.FirstOrDefault(IsTooWide) is { } tooWide)
-            throw tooWide.Formula.Refuse($"The formula has {Derivatives.MaxForHessian} coefficients or more.",
-                "Use fewer terms, or analysis = train.");
+            throw RefuseTooWide(tooWide);
         _coefficientSums = new CoefficientSums((original ?? this).Plan.Model, settings.Contrasts);
         Cohort = new CohortCountStage(job, Selection) { Check = CheckCounts, ImputesValues = imputation is not null };
         if (Plan.Propensity is { } treatment)
@@ -130,6 +129,15 @@ internal sealed class RegressionJob
     {
         var likelihood = model.WidestMethod.Likelihood;
         return likelihood.Parameters + likelihood.CountExtraParameters() >= Derivatives.MaxForHessian;
+    }
+
+    private static FaultException RefuseTooWide(FormulaModel model)
+    {
+        var (term, columns) = model.WidestDesign.Columns.CountBy(column => column.Term?.Name ?? "")
+            .MaxBy(counted => counted.Value);
+        var cause = columns > 1 ? $" The term '{term}' has the most, with {columns} columns." : "";
+        return model.Formula.Refuse($"The formula has {Derivatives.MaxForHessian} coefficients or more.{cause}",
+            "Use fewer terms, or analysis = train.");
     }
 
     private SmallGroupReplanning AvoidSmallGroups() => new(changes => WithChanges(changes).ListParts());

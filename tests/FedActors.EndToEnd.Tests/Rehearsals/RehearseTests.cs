@@ -96,6 +96,7 @@ public sealed class RehearseTests
         var (exitCode, _, progress) = Fedactors.Run("rehearse", job.JobFile, "--out", job.Out);
 
         Assert.That(exitCode, Is.Zero, progress);
+        Assert.That(progress, Does.Contain("The access level is planned").And.Not.Contain("explore"));
         Assert.That(ListProcesses(job), Is.Empty);
         AssertSignedAndRecorded(job, progress);
         foreach (var file in (string[])["node.conf", "log", "pid"])
