@@ -60,7 +60,7 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
 
     /// <summary>The mean size of each column's values, in its units.</summary>
     /// <param name="isBounded">Whether a declared range ends at <see cref="LargestSize"/>. A column without evidence
-    /// is then taken to fill that range.</param>
+    /// is then taken to fill that range, and the size of a skewed one allows for its tail.</param>
     /// <inheritdoc cref="FindTypicalSize"/>
     public static double[] FindSizes(double[] counts, double noise, bool isBounded)
     {
@@ -71,7 +71,7 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
         foreach (var pair in isBounded ? peaks.Union(ListLowPairs(counts, noise)) : peaks)
             odds[pair] = CommonSizeOdds;
         odds[largest] = 0;
-        return [.. counts.Chunk(Bins).Select(column => FindSize(column, noise, odds))];
+        return [.. counts.Chunk(Bins).Select(column => FindSize(column, noise, odds, isBounded))];
     }
 
     /// <summary>The pairs of bins far below the end of a declared range that seem to hold values.</summary>
@@ -103,11 +103,12 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
     }
 
     // Larger values count too if there clearly are any, because a long tail decides a column's spread.
-    private static double FindSize(double[] counts, double noise, double[] odds)
+    private static double FindSize(double[] counts, double noise, double[] odds, bool expectsTail)
     {
         var best = Enumerable.Range(0, Bins - 1).MaxBy(pair => odds[pair] + WeighEvidence(pair));
         var tail = Enumerable.Range(0, Bins).Skip(best + 2).Where(bin => counts[bin] > CriticalValue * noise);
-        return AverageSize(counts, [best, best + 1, .. tail]);
+        var seen = AverageSize(counts, [best, best + 1, .. tail]);
+        return expectsTail ? Math.Max(seen, ExtrapolateTail(counts, noise, best)) : seen;
 
         // The logarithm of the likelihood ratio against an empty pair.
         double WeighEvidence(int pair)
@@ -115,6 +116,15 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
             var deviations = Math.Max(0, CountPair(counts, pair)) / (Math.Sqrt(2) * noise);
             return deviations * deviations / 2;
         }
+    }
+
+    // A third of the largest values of a skewed column. The noise hides them, but not the bin above the peak. If the
+    // logarithms have the deviation σ, that bin holds about σ² / 10 of the peak, and the values reach 3 σ beyond it.
+    private static double ExtrapolateTail(double[] counts, double noise, int peak)
+    {
+        var share = (counts.ElementAtOrDefault(peak + 2) - noise / 2) / Math.Max(noise, CountPair(counts, peak));
+        var deviation = Math.Sqrt(10 * Math.Clamp(share, 0, 0.5));
+        return AverageSize(counts, [peak, peak + 1]) * PortableMath.Exp(3 * deviation) / 3;
     }
 
     // The pairs that hold more of all values than their neighbours, and more than noise would. The smallest is first.

@@ -60,10 +60,11 @@ public sealed class DpAutoAccuracyTests
         Assert.That(high - low, Is.LessThan(0.25));
     }
 
-    [TestCase(1, 0.845)]
-    [TestCase(3, 0.885)]
-    [TestCase(8, 0.89)]
-    [Category("ManyRuns")]
+    // Blood counts have long tails, which a narrowed range must still cover.
+    [TestCase(1, 0.87)]
+    [TestCase(3, 0.89)]
+    [TestCase(8, 0.895)]
+    [Category("Slow")]
     [Category(Needs.SharedData)]
     public async Task The_leukaemia_model_reaches_its_macro_AUROC(double epsilon, double min)
     {
