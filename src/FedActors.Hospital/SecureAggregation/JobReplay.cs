@@ -234,9 +234,17 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         var before = History!;
         var id = new RoundId(context.JobName, before.NextRound, sum.Offer.Id.Attempt);
         var isWellFormed = false;
-        var next = context.Site.SharedHistory is { } shared
-            ? shared.Update(before, sum, () => Apply(modelBuffers: null))
-            : Apply(buffers);
+        JobHistory? next = null;
+        if (context.Site.SharedHistory is { } shared)
+        {
+            next = shared.Update(before, sum, Open);
+        }
+        else if (Open() is { } words)
+        {
+            next = before.Update(sum, words, buffers);
+            buffers.ReturnIfRented(words);
+        }
+
         if (next is null && IsUpdated(context))
             throw new RoundRefusedException(DropReason.CannotCatchUp, StudyFaults.JobInterrupted,
                 "This hospital's version of FedActors computes the job differently, so it cannot derive its model.");
@@ -247,15 +255,9 @@ internal sealed class JobReplay(ISumProtection protection, JobBuffers buffers)
         if (sum.Vector.Words.IsLarge && context.Site.SharedHistory is null)
             _unstoredBytes += sum.Vector.Words.Length;
 
-        JobHistory? Apply(JobBuffers? modelBuffers)
-        {
-            if (sum.Offer.Id != id || FindShape(sum.Offer) is not { } shape
-                || protection.Open(sum, shape, context, out isWellFormed) is not { } words)
-                return null;
-            var updated = before.Update(sum, words, modelBuffers);
-            buffers.ReturnIfRented(words);
-            return updated;
-        }
+        ReadOnlyMemory<byte>? Open() => sum.Offer.Id == id && FindShape(sum.Offer) is { } shape
+            ? protection.Open(sum, shape, context, out isWellFormed)
+            : null;
     }
 
     // Only the newest heads matter.

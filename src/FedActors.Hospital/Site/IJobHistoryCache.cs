@@ -12,6 +12,7 @@ public interface IJobHistoryCache
     /// <summary>Keeps the first history, unless another hospital was faster. Returns the newest one.</summary>
     JobHistory Begin(Func<JobHistory> begin);
 
-    /// <summary>Folds a sum, unless another hospital has folded it.</summary>
-    JobHistory? Update(JobHistory before, SealedSum sum, Func<JobHistory?> update);
+    /// <summary>Opens and folds a sum, unless another hospital has done so. Null if the sum is rejected.</summary>
+    /// <param name="open">Gives the decrypted words; null if the sum is not authentic.</param>
+    JobHistory? Update(JobHistory before, SealedSum sum, Func<ReadOnlyMemory<byte>?> open);
 }

@@ -22,18 +22,20 @@ internal sealed class SharedJobHistory(string job, IJobStore store, Action<JobHi
             return _newest ?? Keep(begin());
     }
 
-    public JobHistory? Update(JobHistory before, SealedSum sum, Func<JobHistory?> update)
+    public JobHistory? Update(JobHistory before, SealedSum sum, Func<ReadOnlyMemory<byte>?> open)
     {
         lock (_gate)
         {
             if (_newest!.NextRound > before.NextRound)
-                return _newest.NextRound == before.NextRound + 1 ? _newest : update();
-            if (update() is not { } next)
+                return _newest.NextRound == before.NextRound + 1 ? _newest : Fold();
+            if (Fold() is not { } next)
                 return null;
             if (sum.Vector.Words.IsLarge)
                 Store(next, sum.Vector.Words.Length);
             return Keep(next);
         }
+
+        JobHistory? Fold() => open() is { } words ? before.Update(sum, words) : null;
     }
 
     // The hub keeps only its newest large sums. A run that continues needs the state before them.

@@ -156,9 +156,11 @@ internal sealed class HospitalNode : Node, IJobHistoryCache
         return first;
     }
 
-    JobHistory? IJobHistoryCache.Update(JobHistory before, SealedSum sum, Func<JobHistory?> update)
+    JobHistory? IJobHistoryCache.Update(JobHistory before, SealedSum sum, Func<ReadOnlyMemory<byte>?> open)
     {
-        var next = update();
+        if (open() is not { } words)
+            return null;
+        var next = before.Update(sum, words);
         if (next is not null)
             World.Accomplice.Follow(next);
 
