@@ -2,7 +2,7 @@
 //      The variance is the sandwich inverse (meat + noise) inverse. The rule reads only noisy sums:
 //      - Uncertainty is the information's noise over the information, in the directions that an estimate needs.
 //      - Instability is the noise in a usual linear predictor.
-//      - Drift is the mean square of the last step, in standard errors.
+//      - Drift is the mean square, in standard errors, of the step from the sums' mean point to the reported estimates.
 //      A model with other columns is one Newton step away. The error of that step, in standard errors, is about half
 //      its chi-square divided by the root of the information about the intercept. A linear model has none.
 //  Source:   White, Econometrica 1982;50:1. Lawless, Singhal, Biometrics 1978;34:318, for other models from one fit.
@@ -27,7 +27,9 @@ internal sealed class NoisyCoefficients
 {
     private const double MaxUncertainty = 0.6;
     private const double MaxInstability = 1;
-    private const double MaxDrift = 4;
+
+    // The noise of the warm-up causes some drift too. It averages out over many estimates, but not over a few.
+    private const double MaxDrift = 4, DriftOfOneByChance = 16;
 
     // For the chi-square of the step to another model, divided by the root of the information.
     private const double MaxDistance = 1.2, ClearDistance = 0.7;
@@ -83,7 +85,6 @@ internal sealed class NoisyCoefficients
     /// that is larger.</summary>
     public double PointNoise =>
         Math.Max(_inverse.Sandwich(_covariance.Noise).Trace / _point.Length, MeasureLevelNoise());
-
 
     /// <summary>Whether a warm-up sum shows that a wider model is too far away to share this fit's sums.</summary>
     public static bool IsClearlyFar(CurrentFit fit, NewtonSystem system, IEnumerable<int> wider)
@@ -186,8 +187,6 @@ internal sealed class NoisyCoefficients
         var sorted = estimates.Select(MeasureUncertainty).Order().ToList();
         var median = (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
         var instability = Math.Sqrt(_inverse.Sandwich(_system.Noise).Trace / _fit.Variance);
-        var change = _fit.Coordinates.ToChange(step);
-        var drift = estimates.Average(item => PortableMath.Raise(item.Parameters.Dot(change), 2) / Read(item).Variance);
         if (_fit.Progress.IsWithinHospitals && !_found.Hospitals.IsResolved)
             return "The hospitals are too small to compare patients only within each.";
         if (_fit.Model.Strata > 1 && !_found.Times.IsResolved)
@@ -196,7 +195,15 @@ internal sealed class NoisyCoefficients
             return "The noise moves the predictions too far.";
         if (!(median <= MaxUncertainty))
             return "The noise outweighs what the data say about most coefficients.";
-        return drift <= MaxDrift ? null : "The fit did not converge within its sums.";
+        var reported = _fit.Model.ReportsIntercept ? estimates : estimates[1..];
+        return HasConverged(reported, step) ? null : "The fit did not converge within its sums.";
+    }
+
+    private bool HasConverged(Combination[] estimates, double[] step)
+    {
+        var change = _fit.Coordinates.ToChange(step);
+        var squares = estimates.Sum(item => PortableMath.Raise(item.Parameters.Dot(change), 2) / Read(item).Variance);
+        return squares <= MaxDrift * estimates.Length + DriftOfOneByChance;
     }
 
     // A wide interval can absorb a larger error.

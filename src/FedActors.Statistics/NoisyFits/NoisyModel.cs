@@ -64,6 +64,9 @@ internal sealed record NoisyModel(int Index, NoisyColumns Table, INoisyFamily Fa
     /// <summary>Whether the variance of the score can be any multiple of the information.</summary>
     public bool HasDispersion => Family.OutcomeRange is not null || Propensity is not null;
 
+    /// <summary>Whether a result depends on the intercept. That of a Cox model matters only for predictions.</summary>
+    public bool ReportsIntercept => Family is not NoisyHazards { EndsFollowUp: false } || !Times.IsEmpty;
+
     /// <summary>The parameters of the columns that are 0 or 1.</summary>
     public IEnumerable<int> Indicators =>
         Enumerable.Range(1, Columns.Length).Where(k => Table.Ranges[Columns[k - 1]] is null);

@@ -89,6 +89,20 @@ public sealed class CohortCoverageTests
         Assert.That(coverage.WorstCovered, Is.AtLeast(LeastCoverage));
     }
 
+    // In each of these data sets, the noise of the warm-up starts the final sums far from the estimate.
+    [TestCase("weighted", "Surv(days, died) ~ nafld", 7, true)]
+    [TestCase("weighted", "Surv(days, died) ~ nafld", 16, true)]
+    [TestCase("tuned", "Surv(days, died) ~ age + male + nafld + bmi", 20, false)]
+    public async Task A_poor_start_hides_a_fit_only_if_chance_cannot_explain_its_last_step(
+        string group, string formula, int set, bool isShown)
+    {
+        var model = Models[group].First(one => one.Formula == formula);
+
+        var drawn = await model.FitAsync(_folder, epsilon: 1, model.Rows, dataSets: 1, firstSet: set);
+
+        Assert.That(drawn.Select(one => (one.IsShown, one.Covers)), Is.All.EqualTo((isShown, isShown)));
+    }
+
     // Patients of recent years are censored early within the last interval.
     [Test]
     public async Task Shorter_follow_up_does_not_pass_for_a_lower_hazard()

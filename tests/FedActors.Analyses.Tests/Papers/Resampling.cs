@@ -25,7 +25,8 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
 
     /// <summary>Draws data sets with replacement, and fits each with noise at five hospitals.</summary>
     /// <param name="rows">Of each data set.</param>
-    public async Task<List<DrawnCoefficient>> FitAsync(string folder, double epsilon, int rows, int dataSets)
+    public async Task<List<DrawnCoefficient>> FitAsync(
+        string folder, double epsilon, int rows, int dataSets, int firstSet = 0)
     {
         var privacy = FormattableString.Invariant($"privacy {{ mode = patient-distributed, epsilon = {epsilon} }}");
         var run = NoisyRun.Open($"job {{ {Keys}\n{privacy} }}", folder);
@@ -33,7 +34,7 @@ internal sealed record Resampling(string Family, string Formula, string Table, i
         var hospitals = run.Hospitals.Length;
         var widening = Math.Sqrt((double)Rows / rows);
         var drawn = new List<DrawnCoefficient>();
-        for (var set = 0; set < dataSets; set++)
+        for (var set = firstSet; set < firstSet + dataSets; set++)
         {
             // Models with equal seeds would share their luck.
             var seed = (ulong)(1000 * Formula.Sum(letter => letter) + set);
