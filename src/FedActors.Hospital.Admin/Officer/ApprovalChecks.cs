@@ -46,7 +46,7 @@ internal sealed class ApprovalChecks(DataOfficer officer)
         var isSeen = officer.ReviewedPageHash is not null || officer.SeenKeys == review.NewKeysCode;
         if (!keys.IsEmpty && !isSeen && review.Verdict != Verdict.Ended)
             throw new FaultException(new Fault(JobFaults.KeyNotApproved,
-                $"Nothing was changed. {string.Join(' ', review.DescribeNewKeys())}", review.Plan.Name,
+                $"Nothing was changed. {string.Join(' ', review.Warnings.DescribeNewKeys())}", review.Plan.Name,
                 $"To accept these keys, repeat the command with --new-keys {review.NewKeysCode}."));
         return [.. keys.UnionBy(review.Study.Keys, key => key.Name)];
     }

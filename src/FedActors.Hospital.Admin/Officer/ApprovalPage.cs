@@ -73,13 +73,14 @@ public sealed record ApprovalPage(string Study, int Version, string Verdict, Imm
             .ToList();
         var refusal = review.CheckAccess(job) is { } accessFault ? $"{accessFault.Code}: {accessFault.What}" : null;
         string?[] warnings = [refusal, review.ReadSources(job.Run.Compiled).FindObstacle()];
+        var fileObstacles = review.Warnings.ListFileObstacles(job.Run.Compiled);
         var caveat = review.Amendment is null ? "" : ", which you have not approved,";
         var planning = $"Version {review.RequestedVersion.Plan.Version}{caveat} plans ANOTHER job named";
         var access = DescribeAccess(review, version, review.Amendment is null ? [job, .. namesakes] : [job]);
         PageSection[] sections =
         [
             access.Describe(before: DescribeAccess(review, review.Study.Signed)),
-            new(WarningsHeading, warnings.OfType<string>().Concat(review.ListFileObstacles(job.Run.Compiled))),
+            new(WarningsHeading, [.. warnings.OfType<string>(), .. fileObstacles]),
             .. DescribeJob("Job", description, job),
             .. namesakes.SelectMany(
                 planned => DescribeJob(planning, CreateDescription(review, review.RequestedVersion), planned)),
