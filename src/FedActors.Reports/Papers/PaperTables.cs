@@ -242,13 +242,9 @@ public static class PaperTables
         var rows = times.Index().Where(time => (times.Length - 1 - time.Index) % stride == 0)
             .Select(string[] (time) =>
                 [ResultText.Significant(time.Item, 6), .. curves.Select(curve => FormatPoint(curve, time.Index))]);
-        var title = Figures.GetCurveTitle(result, curves[0]);
         return new TextTable(
-            $"{curves[0].Kind}-table", title,
-            [Figures.GetTimeLabel(result), .. curves.Select(curve => result.NameParts(curve.Name))], [.. rows])
-        {
-            Note = "In percent, with 95% intervals.",
-        };
+            $"{curves[0].Kind}-table", $"{Figures.GetCurveTitle(result, curves[0])}, % (95% CI)",
+            [Figures.GetTimeLabel(result), .. curves.Select(curve => result.NameParts(curve.Name))], [.. rows]);
 
         static string FormatPoint(GroupCurve curve, int k)
         {

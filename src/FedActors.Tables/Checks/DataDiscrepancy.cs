@@ -52,7 +52,7 @@ public sealed record DataDiscrepancy(string Key, string Says, string Cause)
     public static DataDiscrepancy Relation { get; } = new(
         "does-not-relate-to-{0}-as-it-does-at-the-other-hospitals",
         "does not relate to {0} as it does at the other hospitals",
-        "The codes of this column or of the outcome may have a different meaning there, or rows may be mixed up.");
+        "The codes of such a column or of the outcome may have a different meaning there, or rows may be mixed up.");
 
     public static DataDiscrepancy Contradiction { get; } = new(
         "contradicts-the-model-of-the-other-hospitals",
