@@ -291,8 +291,11 @@ public sealed record FixedPointEncoding : UpdateEncoding
     private void WriteWords(Span<byte> residues, int start, ReadOnlySpan<long> words)
     {
         if (RingBits == 64)
+        {
             words.CopyTo(MemoryMarshal.Cast<byte, long>(residues)[start..]);
-        for (var i = 0; RingBits == 32 && i < words.Length; i++)
+            return;
+        }
+        for (var i = 0; i < words.Length; i++)
             WriteWord(residues, start + i, words[i]);
     }
 }

@@ -31,11 +31,9 @@ internal sealed record LocationScale(
     // A mean clips rows at this many radii.
     private const double ClipRadii = 1.2;
 
-    // A column that has gained so much may need more, because the noise or a wrong centre can hide its true spread.
-    private const double LargeGain = 4;
-
-    // Only if it lies so many spreads from its origin, though. Near it, the histogram of magnitudes has found its size.
-    private const double FarSpreads = 4;
+    // The noise or a wrong centre can hide a column's true spread. So a column is measured again if it has gained this
+    // much and lies this many spreads from its origin. Nearer to that, the histogram of magnitudes has found its size.
+    private const double LargeGain = 4, FarSpreads = 4;
 
     // A column is widened to this share of the widest one, by at most MaxGain. Smaller gains are not worth a pass.
     private const double MinRelativeSpread = 1;

@@ -118,8 +118,9 @@ internal sealed record MagnitudeHistogram(ImmutableArray<MeasuredColumn> Columns
         }
     }
 
-    // A third of the largest values of a skewed column. The noise hides them, but not the bin above the peak. If the
-    // logarithms have the deviation σ, that bin holds about σ² / 10 of the peak, and the values reach 3 σ beyond it.
+    // Estimates a skewed column's largest value, and returns a third of it, because a range ends at three sizes. The
+    // noise hides that value, but not the bin above the peak. If the logarithms have the deviation σ, that bin holds
+    // about σ² / 10 as many values as the peak, and the largest lies 3 σ beyond the peak.
     private static double ExtrapolateTail(double[] counts, double noise, int peak)
     {
         var share = (counts.ElementAtOrDefault(peak + 2) - noise / 2) / Math.Max(noise, CountPair(counts, peak));
