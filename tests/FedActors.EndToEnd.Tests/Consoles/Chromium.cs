@@ -11,6 +11,10 @@ internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyn
 {
     private const int TimeoutMs = 120_000;
 
+    // Playwright's WaitForLoadStateAsync misses an event that arrives between its check and its subscription.
+    private const string WaitForLoad =
+        "document.readyState === 'complete' || new Promise(resolve => addEventListener('load', () => resolve()))";
+
     private static readonly (string Name, int Width, ColorScheme Colours)[] Screens =
         [("narrow-dark", 360, ColorScheme.Dark), ("wide-light", 1100, ColorScheme.Light)];
 
@@ -47,7 +51,7 @@ internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyn
     /// <summary>Asserts that axe finds no serious fault, and that the page fits each screen.</summary>
     public async Task InspectAsync(IPage page, string name)
     {
-        await page.WaitForLoadStateAsync();
+        await page.EvaluateAsync(WaitForLoad);
         foreach (var (screen, width, colours) in Screens)
         {
             await page.SetViewportSizeAsync(width, 700);
