@@ -93,7 +93,7 @@ internal sealed class StudyWarnings(StudyReview review)
 
     private IEnumerable<string> DescribeOtherRevisions()
     {
-        foreach (var job in review.Reader.ReadPlanned(review.RequestedVersion).Known)
+        foreach (var job in review.Planned)
         {
             if (!Study.HasBegun(job) && job.RevisionFault is { } revisionFault)
                 yield return $"The node cannot run the planned job {job.ShortName}. "

@@ -28,6 +28,8 @@ internal sealed record NoisyHazards(ImmutableArray<double> Ends, bool EndsFollow
 
     public ValueRange? OutcomeRange => null;
 
+    public static bool IsCox(INoisyFamily family) => family is NoisyHazards { EndsFollowUp: false };
+
     public bool HasEvent(PatientRow row) => row.Outcome == 1 && (!EndsFollowUp || row.Time <= Ends[^1]);
 
     public NullModelEstimate EstimateNullModel(double patients, double events, ColumnScale outcome) =>

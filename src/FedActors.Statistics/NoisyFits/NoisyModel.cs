@@ -65,7 +65,7 @@ internal sealed record NoisyModel(int Index, NoisyColumns Table, INoisyFamily Fa
     public bool HasDispersion => Family.OutcomeRange is not null || Propensity is not null;
 
     /// <summary>Whether a result depends on the intercept. That of a Cox model matters only for predictions.</summary>
-    public bool ReportsIntercept => Family is not NoisyHazards { EndsFollowUp: false } || !Times.IsEmpty;
+    public bool ReportsIntercept => !NoisyHazards.IsCox(Family) || !Times.IsEmpty;
 
     /// <summary>The parameters of the columns that are 0 or 1.</summary>
     public IEnumerable<int> Indicators =>

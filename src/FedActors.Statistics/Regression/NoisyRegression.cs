@@ -88,7 +88,7 @@ internal sealed class NoisyRegression
     /// <summary>Null without propensity weights.</summary>
     public NoisyPropensity? Propensity { get; }
 
-    public bool IsCox => _likelihood is NoisyHazards { EndsFollowUp: false };
+    public bool IsCox => NoisyHazards.IsCox(_likelihood);
 
     /// <exception cref="FaultException">The job has a fault, or a part that no proof covers.</exception>
     public static IAnalysis Create(RegressionSettings settings, RegressionFamily family, JobContext job)
