@@ -51,7 +51,7 @@ internal sealed class Chromium(IPlaywright playwright, IBrowser browser) : IAsyn
     /// <summary>Asserts that axe finds no serious fault, and that the page fits each screen.</summary>
     public async Task InspectAsync(IPage page, string name)
     {
-        await page.EvaluateAsync(WaitForLoad);
+        await page.EvaluateAsync(WaitForLoad).WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs));
         foreach (var (screen, width, colours) in Screens)
         {
             await page.SetViewportSizeAsync(width, 700);
